@@ -43,7 +43,7 @@ package struct MovePlan: Equatable, Sendable {
     package private(set) var waitingCount = 0
 
     private struct Nodes {
-        let living: Set<NodeID>
+        let live: Set<NodeID>
         let lost: Set<NodeID>
         let draining: Set<NodeID>
         /// Nodes that cannot be destinations, because they are full or unresponsive.
@@ -60,16 +60,16 @@ package struct MovePlan: Equatable, Sendable {
         let isDeferred: Bool
 
         init(
-            _ step: Step, of place: PartitionPlace, _ living: Set<NodeID>, _ replicas: Int,
+            _ step: Step, of place: PartitionPlace, _ live: Set<NodeID>, _ replicas: Int,
             _ failures: MoveFailures
         ) {
-            let redundancy = place.redundancy(counting: living.contains)
+            let redundancy = place.redundancy(counting: live.contains)
             self.step = step
             lossesTolerated = redundancy.lossesTolerated
             isShort = redundancy.isShort(of: replicas)
             isLastCopy = redundancy.isExhausted(of: replicas)
             destinations = PartitionPlace(nodes: place.nodes, next: step.nodes).receivers(
-                among: living)
+                among: live)
             isDeferred = failures.deferred.contains(step.partition)
         }
 
@@ -86,14 +86,14 @@ package struct MovePlan: Equatable, Sendable {
     /// - Parameters:
     ///   - places: The current map, by partition, one pool after the other.
     ///   - target: The result of ``Layout``, with the same indices as `places`.
-    ///   - living: Nodes whose copies count: members and draining nodes, not lost or removed ones.
+    ///   - live: Nodes whose copies count: members and draining nodes, not lost or removed ones.
     ///   - lost: Nodes marked lost. Their copies do not count, but may still exist.
     ///   - full: Nodes that were out of space at their last attempt. They keep their replicas.
     ///   - unresponsive: Nodes that are currently unresponsive. No move to them begins.
     ///   - draining: Nodes being drained. Their fragments move even if the partition is unreadable.
     ///   - replicas: The replication factor.
     package init(
-        places: [PartitionPlace], target: [[NodeID]], living: Set<NodeID>,
+        places: [PartitionPlace], target: [[NodeID]], live: Set<NodeID>,
         lost: Set<NodeID> = [], full: Set<NodeID> = [], unresponsive: Set<NodeID> = [],
         draining: Set<NodeID> = [], failures: MoveFailures = MoveFailures(), replicas: Int,
         limits: MoveLimits
@@ -103,7 +103,7 @@ package struct MovePlan: Equatable, Sendable {
         var candidates: [Candidate] = []
         var failing: [(partition: PartitionID, takers: [NodeID])] = []
         let nodes = Nodes(
-            living: living, lost: lost, draining: draining, unable: full.union(unresponsive))
+            live: live, lost: lost, draining: draining, unable: full.union(unresponsive))
         var poolStart = 0
         for (number, place) in places.enumerated() {
             if place.profile != places[poolStart].profile { poolStart = number }
@@ -114,10 +114,10 @@ package struct MovePlan: Equatable, Sendable {
                 partition: partition,
                 nodes: Self.keeping(lost, of: place.nodes, in: target[number], upTo: replicas))
             if !place.next.isEmpty {
-                if Self.shouldCancel(place, living, lost, full, replicas) {
+                if Self.shouldCancel(place, live, lost, full, replicas) {
                     cancel.append(partition)
                 } else {
-                    let destinations = place.receivers(among: living)
+                    let destinations = place.receivers(among: live)
                     budget.reserve(for: destinations)
                     if failures.failing.contains(partition) {
                         failing.append((partition, destinations))
@@ -129,9 +129,9 @@ package struct MovePlan: Equatable, Sendable {
                 guard let step = moveSlots(of: partition, place, to: target[number], nodes) else {
                     continue
                 }
-                candidates.append(Candidate(step, of: place, living, replicas, failures))
+                candidates.append(Candidate(step, of: place, live, replicas, failures))
             } else if place.nodes != step.nodes {
-                let redundancy = place.redundancy(counting: living.contains)
+                let redundancy = place.redundancy(counting: live.contains)
                 if !redundancy.isReadable {
                     add(step, withoutCopiesOn: place.nodes, lost)
                 } else if Set(place.nodes) == Set(step.nodes) {
@@ -142,9 +142,9 @@ package struct MovePlan: Equatable, Sendable {
                     // Never drop a live copy for lack of nodes. A drain waits instead.
                     waitingCount += 1
                 } else {
-                    let partial = Self.partial(step, of: place, living, lost, full, upTo: replicas)
+                    let partial = Self.partial(step, of: place, live, lost, full, upTo: replicas)
                     candidates.append(
-                        Candidate(partial ?? step, of: place, living, replicas, failures))
+                        Candidate(partial ?? step, of: place, live, replicas, failures))
                 }
             }
         }
@@ -159,14 +159,14 @@ package struct MovePlan: Equatable, Sendable {
     ) -> Step? {
         func step(replacing mayLeave: (NodeID) -> Bool) -> Step? {
             let next = place.slots(
-                towards: target, living: nodes.living, lost: nodes.lost, unable: nodes.unable,
+                towards: target, live: nodes.live, lost: nodes.lost, unable: nodes.unable,
                 replacing: mayLeave)
             return next == place.nodes ? nil : Step(partition: partition, nodes: next)
         }
         if place.nodes == target || place.nodes.allSatisfy(target.contains) { return nil }
-        guard place.redundancy(counting: nodes.living.contains).isReadable else {
-            let atBest = place.redundancy { nodes.living.contains($0) || nodes.lost.contains($0) }
-            if !atBest.isReadable, let step = step(replacing: { !nodes.living.contains($0) }) {
+        guard place.redundancy(counting: nodes.live.contains).isReadable else {
+            let atBest = place.redundancy { nodes.live.contains($0) || nodes.lost.contains($0) }
+            if !atBest.isReadable, let step = step(replacing: { !nodes.live.contains($0) }) {
                 recreate.append(step)
                 return nil
             }
@@ -176,7 +176,7 @@ package struct MovePlan: Equatable, Sendable {
         // A partial move may put too many fragments in one zone, so it is made only to restore a
         // missing fragment.
         let isPartial = target.contains { nodes.unable.contains($0) && !place.nodes.contains($0) }
-        let move = step { !isPartial || !nodes.living.contains($0) }
+        let move = step { !isPartial || !nodes.live.contains($0) }
         if move == nil { waitingCount += 1 }
         return move
     }
@@ -234,12 +234,12 @@ package struct MovePlan: Equatable, Sendable {
     ///
     /// - Returns: `nil` if no destination is full, or no copy would be gained.
     private static func partial(
-        _ step: Step, of place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>,
+        _ step: Step, of place: PartitionPlace, _ live: Set<NodeID>, _ lost: Set<NodeID>,
         _ full: Set<NodeID>, upTo replicas: Int
     ) -> Step? {
         let destinations = step.nodes.filter { !place.nodes.contains($0) }
         guard destinations.contains(where: full.contains) else { return nil }
-        let replicaNodes = place.nodes.filter(living.contains)
+        let replicaNodes = place.nodes.filter(live.contains)
         let able = destinations.filter { !full.contains($0) }.prefix(
             max(0, replicas - replicaNodes.count))
         guard !able.isEmpty else { return nil }
@@ -261,14 +261,14 @@ package struct MovePlan: Equatable, Sendable {
     /// Whether a move in progress should be cancelled: a destination is unavailable or full, there
     /// is no source to copy from, or the move exceeds the replication factor.
     private static func shouldCancel(
-        _ place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>, _ full: Set<NodeID>,
+        _ place: PartitionPlace, _ live: Set<NodeID>, _ lost: Set<NodeID>, _ full: Set<NodeID>,
         _ replicas: Int
     ) -> Bool {
-        let receivers: [NodeID] = place.receivers(among: living)
-        return !place.hasSources(among: living) || !receivers.allSatisfy(living.contains)
+        let receivers: [NodeID] = place.receivers(among: live)
+        return !place.hasSources(among: live) || !receivers.allSatisfy(live.contains)
             || place.profile == nil && place.next.count > replicas
             || place.next.contains {
-                blocksMove($0, from: place, living, lost)
+                blocksMove($0, from: place, live, lost)
                     || full.contains($0) && receivers.contains($0)
             }
     }
@@ -277,9 +277,9 @@ package struct MovePlan: Equatable, Sendable {
     /// unless it is a current replica node that is only lost or, with erasure coding, any current
     /// replica node.
     private static func blocksMove(
-        _ node: NodeID, from place: PartitionPlace, _ living: Set<NodeID>, _ lost: Set<NodeID>
+        _ node: NodeID, from place: PartitionPlace, _ live: Set<NodeID>, _ lost: Set<NodeID>
     ) -> Bool {
-        if living.contains(node) { return false }
+        if live.contains(node) { return false }
         if place.profile != nil { return !place.nodes.contains(node) }
         return !(place.nodes.contains(node) && lost.contains(node))
     }

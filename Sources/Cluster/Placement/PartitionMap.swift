@@ -25,10 +25,10 @@ package struct PartitionPlace: Hashable, Sendable {
     /// The nodes that must pull the partition before its move is committed. If the move drops a
     /// copy without replacing it, that includes the nodes that stay: a chunk may be missing or
     /// corrupt on all of them.
-    package func receivers(among living: Set<NodeID>) -> [NodeID] {
+    package func receivers(among live: Set<NodeID>) -> [NodeID] {
         let isNarrowing: Bool =
             next.count < nodes.count
-            && next.count(where: living.contains) < max(1, nodes.count(where: living.contains))
+            && next.count(where: live.contains) < max(1, nodes.count(where: live.contains))
         return isNarrowing ? next : destinations
     }
 

@@ -11,11 +11,11 @@ extension PartitionPlace {
     ///   - unable: Nodes that cannot be destinations.
     ///   - mayLeave: Which of the nodes that are not in `target` to replace.
     package func slots(
-        towards target: [NodeID], living: Set<NodeID>, lost: Set<NodeID>, unable: Set<NodeID> = [],
+        towards target: [NodeID], live: Set<NodeID>, lost: Set<NodeID>, unable: Set<NodeID> = [],
         replacing mayLeave: (NodeID) -> Bool = { _ in true }
     ) -> [NodeID] {
         func rank(_ slot: Int) -> (Int, Int) {
-            (living.contains(nodes[slot]) ? 2 : lost.contains(nodes[slot]) ? 1 : 0, slot)
+            (live.contains(nodes[slot]) ? 2 : lost.contains(nodes[slot]) ? 1 : 0, slot)
         }
         if nodes == target { return nodes }
         let vacated = nodes.indices.filter { !target.contains(nodes[$0]) && mayLeave(nodes[$0]) }
@@ -29,8 +29,8 @@ extension PartitionPlace {
 
     /// Whether the move in progress has sources: either enough live nodes to read every chunk, or a
     /// live node in every slot that moves, from which the fragment can be copied directly.
-    package func hasSources(among living: Set<NodeID>) -> Bool {
-        redundancy(counting: living.contains).isReadable
-            || profile != nil && zip(nodes, next).allSatisfy { $0 == $1 || living.contains($0) }
+    package func hasSources(among live: Set<NodeID>) -> Bool {
+        redundancy(counting: live.contains).isReadable
+            || profile != nil && zip(nodes, next).allSatisfy { $0 == $1 || live.contains($0) }
     }
 }

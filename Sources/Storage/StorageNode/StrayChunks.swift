@@ -79,24 +79,25 @@ struct StrayChunks: Sendable {
     ///
     /// - Returns: The number of partitions that still have strays here.
     func clear(_ partitions: [PartitionID]) async -> Int {
-        var silent = Set(gate.map.liveness.filter { $0.value.state != .up }.keys)
+        var unresponsive = Set(gate.map.liveness.filter { $0.value.state != .up }.keys)
         var random = Randomness.system
         let first = partitions.indices.randomElement(using: &random) ?? 0
         var left = 0
         for partition in partitions[first...] + partitions[..<first]
-        where await !clear(partition, &silent) { left += 1 }
+        where await !clear(partition, &unresponsive) { left += 1 }
         return left
     }
 
-    /// - Parameter silent: The unresponsive nodes. Nodes that fail to respond are added.
+    /// - Parameter unresponsive: The unresponsive nodes. Nodes that fail to respond are added.
     /// - Returns: Whether no chunk of the partition is left here.
-    private func clear(_ partition: PartitionID, _ silent: inout Set<NodeID>) async -> Bool {
+    private func clear(_ partition: PartitionID, _ unresponsive: inout Set<NodeID>) async -> Bool {
         let store = self.store
         let limit = StorageNodeLimits.straysPerOffer
         var after: ChunkID?
         var isClear = true
         repeat {
-            guard partition.profile != nil || silent.isDisjoint(with: gate.map[partition].nodes)
+            guard
+                partition.profile != nil || unresponsive.isDisjoint(with: gate.map[partition].nodes)
             else { return false }
             let last = after
             let listed = await store.onRepairThread { () throws(ChunkStoreError) in
@@ -105,7 +106,7 @@ struct StrayChunks: Sendable {
             guard case .success(let (chunks, isTruncated)) = listed else { return false }
             if !chunks.isEmpty {
                 // A batch that must stay does not prevent dropping the following ones.
-                if await !drop(chunks, of: partition, &silent) { isClear = false }
+                if await !drop(chunks, of: partition, &unresponsive) { isClear = false }
             }
             after = isTruncated ? chunks.last : nil
         } while after != nil
@@ -114,14 +115,14 @@ struct StrayChunks: Sendable {
 
     /// - Returns: Whether all of the chunks were dropped.
     private func drop(
-        _ chunks: [ChunkID], of partition: PartitionID, _ silent: inout Set<NodeID>
+        _ chunks: [ChunkID], of partition: PartitionID, _ unresponsive: inout Set<NodeID>
     ) async -> Bool {
         // Each replica node reads its copy, and fetches it from here if it is missing or corrupt.
         // An entry in its index would not prove that the copy is readable.
         let map = gate.map
         guard isStray(partition, in: map) else { return false }
         if partition.profile != nil {
-            let confirmed = await offerFragments(chunks, to: map[partition].nodes, &silent)
+            let confirmed = await offerFragments(chunks, to: map[partition].nodes, &unresponsive)
             guard !confirmed.isEmpty else { return false }
             return await remove(confirmed, of: partition, map) && confirmed.count == chunks.count
         }
@@ -132,7 +133,7 @@ struct StrayChunks: Sendable {
             case true?: continue
             case false?: return false
             case nil:
-                silent.insert(replicaNode)
+                unresponsive.insert(replicaNode)
                 return false
             }
         }
@@ -143,22 +144,22 @@ struct StrayChunks: Sendable {
     /// - Returns: The chunks for which one of them has verified the slot that is here, or has a
     ///   tombstone.
     private func offerFragments(
-        _ chunks: [ChunkID], to owners: [NodeID], _ silent: inout Set<NodeID>
+        _ chunks: [ChunkID], to owners: [NodeID], _ unresponsive: inout Set<NodeID>
     ) async -> [ChunkID] {
         let lookup = await store.onRepairThread { () throws(ChunkStoreError) in
             try store.lookUp(chunks)
         }
         guard case .success(let found) = lookup else { return [] }
         var confirmed: [ChunkID] = []
-        for (slot, owner) in owners.enumerated() where !silent.contains(owner) {
+        for (slot, owner) in owners.enumerated() where !unresponsive.contains(owner) {
             let offered = zip(chunks, found).filter { $1.slot == slot }.map(\.0)
             if offered.isEmpty { continue }
             let held = await FragmentPeers(pool: pool)
                 .readBack(offered, on: owner, sources: [me] + owners)
-            if held == nil { silent.insert(owner) }
+            if held == nil { unresponsive.insert(owner) }
             confirmed += offered.filter { held?[$0] == .slot(slot) || held?[$0] == .tombstone }
             for chunk in offered where held?[chunk]?.slot ?? slot != slot {
-                let others = owners.filter { $0 != owner && !silent.contains($0) }
+                let others = owners.filter { $0 != owner && !unresponsive.contains($0) }
                 if await isKept(chunk, slot: slot, byOneOf: others) { confirmed.append(chunk) }
             }
         }

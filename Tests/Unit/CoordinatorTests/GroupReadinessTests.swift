@@ -22,7 +22,7 @@ import Testing
         var coordinators: [NodeID: VoterPlan.Coordinator] = [:]
         for number in Set(1...Self.me).union(up) {
             let health: VoterPlan.Health =
-                up.contains(number) ? .healthy : lost.contains(number) ? .lost : .silent
+                up.contains(number) ? .healthy : lost.contains(number) ? .lost : .suspect
             coordinators[node(number)] = .init(health, zone: "", joinedMilliseconds: Int64(number))
         }
         return GroupReadiness(me: node(me), coordinators: coordinators, expectedCount: 3)

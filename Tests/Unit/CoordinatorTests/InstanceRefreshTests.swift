@@ -78,7 +78,7 @@ import Testing
     @Test func `a coordinator that has only just stopped does not count towards five`() {
         var group = Group(voters: 1...3)
         group.start(4)
-        group.mark(.silent, 1)
+        group.mark(.suspect, 1)
         group.start(5)
         #expect(group.sizes.isEmpty)
     }
@@ -145,13 +145,13 @@ import Testing
         func health(stopped: Set<NodeID> = []) -> VoterPlan.Health? {
             history.coordinators(of: state, stopped: stopped)[node]?.health
         }
-        #expect(health() == .silent)
+        #expect(health() == .suspect)
         for _ in 0..<2 {
             history.record([node: true])
             #expect(health() == .healthy)
             #expect(health(stopped: [node]) == .down)
             for _ in 1..<ProbeHistory.missesUntilDown { history.record([node: false]) }
-            #expect(health() == .silent)
+            #expect(health() == .suspect)
         }
         for _ in 0..<2 {
             history.record([node: false])

@@ -28,11 +28,11 @@ import Testing
                 ]
             })
         #expect(isTaken)
-        let living: [(UInt64, ProtoNodeState)] = [
+        let live: [(UInt64, ProtoNodeState)] = [
             (1, .up), (2, .suspect), (3, .down), (4, .stopped), (5, .up), (7, .up),
         ]
         state.apply(
-            living.map { number, liveness in
+            live.map { number, liveness in
                 .with {
                     $0.node = NodeID(high: 0, low: number).data
                     $0.state = liveness

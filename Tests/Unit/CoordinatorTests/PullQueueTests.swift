@@ -29,7 +29,7 @@ import Testing
     }
 
     private func failure(_ unresponsive: [NodeID] = []) -> PullQueue.Outcome {
-        .failed(PullFailures.Reason(silent: unresponsive, text: "no answer"))
+        .failed(PullFailures.Reason(unresponsive: unresponsive, text: "no answer"))
     }
 
     @Test func `rebuilding a lost node's copies takes priority over queued moves`() {
@@ -203,7 +203,7 @@ import Testing
         let (minute, waiting) = (CoordinatorLimits.failingMilliseconds, pull(1, copies: 3))
         let putOff = PartitionID(rawValue: 2)!
         for now in [0, minute] {
-            queue.gaveUp([])
+            queue.setLostNodes([])
             plan([waiting], &queue, now: now)
             _ = begin(&queue, now: now)
             queue.ended(waiting, failure([waiting.sources[0]]), now: now)
@@ -211,11 +211,11 @@ import Testing
         queue.deferMoves([putOff], now: minute)
         #expect(queue.failures(now: minute).failing == [waiting.partition])
         #expect(queue.failures(now: minute).deferred == [putOff])
-        queue.gaveUp([waiting.sources[0]])
+        queue.setLostNodes([waiting.sources[0]])
         #expect(queue.failures(now: minute) == MoveFailures())
         // The reset happens only once, because later failures have another cause.
         queue.deferMoves([putOff], now: minute)
-        queue.gaveUp([waiting.sources[0]])
+        queue.setLostNodes([waiting.sources[0]])
         #expect(queue.failures(now: minute).deferred == [putOff])
     }
 

@@ -12,7 +12,7 @@ import Testing
     ) -> VoterPlan.Step {
         var coordinators: [NodeID: VoterPlan.Coordinator] = [:]
         let lists: [(VoterPlan.Health, [UInt64])] = [
-            (.healthy, healthy), (.silent, unresponsive), (.lost, lost), (.left, left),
+            (.healthy, healthy), (.suspect, unresponsive), (.lost, lost), (.left, left),
         ]
         for (health, numbers) in lists {
             // Lower numbers count as newer, so no healthy voter is exchanged here.
@@ -39,7 +39,7 @@ import Testing
             ).nextWithoutTwoVoters
         }
         #expect(step(third: .healthy) == .promotePair(node(3), node(2)))
-        #expect(step(third: .silent) == .none)
+        #expect(step(third: .suspect) == .none)
         #expect(step(third: .down) == .remove(node(3)))
     }
 

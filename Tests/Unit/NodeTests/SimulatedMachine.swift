@@ -149,7 +149,7 @@ struct SimulatedMachine {
             let health: VoterPlan.Health =
                 switch state(of: node) {
                 case .up: .healthy
-                case .suspect: .silent
+                case .suspect: .suspect
                 case .down: .down
                 case .removed: .left
                 }

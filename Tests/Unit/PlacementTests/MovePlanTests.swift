@@ -18,7 +18,7 @@ struct MovePlanTests {
     ) -> MovePlan {
         MovePlan(
             places: places, target: target,
-            living: Set([a, b, c, d, e]).subtracting(lost).subtracting(removed), lost: lost,
+            live: Set([a, b, c, d, e]).subtracting(lost).subtracting(removed), lost: lost,
             full: full, unresponsive: unresponsive, failures: failures, replicas: 3,
             limits: MoveLimits(movesMax: movesMax, receivesPerNodeMax: receivesMax))
     }
@@ -199,13 +199,13 @@ struct MovePlanTests {
         for round in 0..<3 {
             if round > 0 { nodes.removeFirst() }
             nodes += LayoutFixture.nodes([100 * Int(seed) + 50 + round], zoneCount: 3)
-            let living = Set(nodes.map(\.id))
+            let live = Set(nodes.map(\.id))
             var steps = 0
             while true {
                 let target = Layout.target(
                     current: MovePlan.base(of: places), nodes: nodes, replicas: 3)
                 let plan = MovePlan(
-                    places: places, target: target, living: living, replicas: 3, limits: limits)
+                    places: places, target: target, live: live, replicas: 3, limits: limits)
                 for step in plan.assign { places[Int(step.partition.rawValue)].nodes = step.nodes }
                 for step in plan.reorder { places[Int(step.partition.rawValue)].nodes = step.nodes }
                 for step in plan.begin { places[Int(step.partition.rawValue)].next = step.nodes }
@@ -219,7 +219,7 @@ struct MovePlanTests {
                 #expect(steps < 2000, "the plan does not come to an end")
                 if steps >= 2000 { return }
             }
-            #expect(places.allSatisfy { $0.nodes.allSatisfy { living.contains($0) } })
+            #expect(places.allSatisfy { $0.nodes.allSatisfy { live.contains($0) } })
             #expect(places.allSatisfy { Set($0.nodes).count == 3 })
         }
     }

@@ -18,7 +18,7 @@ struct SlotMoveTests {
     ) -> MovePlan {
         MovePlan(
             places: [place(next: next)], target: [ids(target)],
-            living: Set(ids(Array(1...9))).subtracting(ids(lost + removed)), lost: Set(ids(lost)),
+            live: Set(ids(Array(1...9))).subtracting(ids(lost + removed)), lost: Set(ids(lost)),
             full: Set(ids(full)), draining: Set(ids(draining)), replicas: 3,
             limits: MoveLimits(movesMax: 1, receivesPerNodeMax: 1))
     }
@@ -63,7 +63,7 @@ struct SlotMoveTests {
     @Test func `pools share the limits, and the weakest partition moves first`() {
         let plan = MovePlan(
             places: [PartitionPlace(nodes: ids([1, 3, 4])), place()],
-            target: [ids([3, 4, 5]), ids([3, 4, 5, 6, 7])], living: Set(ids(Array(3...7))),
+            target: [ids([3, 4, 5]), ids([3, 4, 5, 6, 7])], live: Set(ids(Array(3...7))),
             replicas: 3, limits: MoveLimits(movesMax: 1, receivesPerNodeMax: 1))
         #expect(plan.begin.map(\.partition.description) == ["p0/3+2"] && plan.waitingCount == 1)
     }

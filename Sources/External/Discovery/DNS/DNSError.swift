@@ -4,7 +4,7 @@ package enum DNSError: Error, Equatable, Sendable, CustomStringConvertible {
     /// The file at this path (/etc/resolv.conf) has no `nameserver` line.
     case noServer(String)
     /// No server responded in time. `reason` describes the last attempt.
-    case silent(String, reason: String)
+    case noResponse(String, reason: String)
     /// The servers that responded returned an error. `code` is the last RCODE.
     case refused(String, code: UInt8)
     case aliasLoop(String)
@@ -14,7 +14,7 @@ package enum DNSError: Error, Equatable, Sendable, CustomStringConvertible {
         switch self {
         case .noServer(let path):
             "\(path) lists no name server; set DISCOVERY_DNS_SERVER to host:port of one"
-        case .silent(let name, let reason):
+        case .noResponse(let name, let reason):
             "no DNS server responds for \(name) (\(reason)); check /etc/resolv.conf or "
                 + "DISCOVERY_DNS_SERVER"
         case .refused(let name, let code):

@@ -82,7 +82,7 @@ package final class DNSResolver: Sendable {
     private func query(
         _ question: DNSQuestion, _ search: Search
     ) async throws(DNSError) -> DNSAnswer {
-        var last = DNSError.silent("\(question.name)", reason: "timed out")
+        var last = DNSError.noResponse("\(question.name)", reason: "timed out")
         for _ in 0..<DiscoveryLimits.dnsTries {
             for server in search.settings.servers {
                 if Task.isCancelled { throw .cancelled }
@@ -104,7 +104,7 @@ package final class DNSResolver: Sendable {
         do throws(DNSTransportError) {
             reply = try await exchange(question, server, search)
         } catch {
-            throw .silent("\(question.name)", reason: "\(server): \(error)")
+            throw .noResponse("\(question.name)", reason: "\(server): \(error)")
         }
         return try DNSAnswer(reply, to: question)
     }

@@ -37,7 +37,7 @@ struct GarbageWorker: Sendable {
     func round(_ range: RangeID, _ cursor: inout GarbageCursor) async throws -> Int {
         let agedRow = try await lastAgedRow(of: range, &cursor)
         guard consensus.isLeader(range) else { return 0 }
-        var silent: Set<NodeID> = []
+        var unresponsive: Set<NodeID> = []
         var removed = 0
         for _ in 0..<CoordinatorLimits.garbagePagesPerRound {
             let query = ProtoRangeQuery.with {
@@ -53,7 +53,7 @@ struct GarbageWorker: Sendable {
                 return removed
             }
             try await witnesses.confirm(query, of: range) { $0.garbage.rows.starts(with: rows) }
-            removed += try await remove(Array(rows), of: range, &silent)
+            removed += try await remove(Array(rows), of: range, &unresponsive)
             cursor.after = last.row
         }
         return removed
@@ -89,21 +89,21 @@ struct GarbageWorker: Sendable {
 
     /// Deletes the rows' chunks on the storage nodes, then dequeues the rows that are complete.
     ///
-    /// - Parameter silent: Nodes that failed to confirm a deletion in this round. They get no
+    /// - Parameter unresponsive: Nodes that failed to confirm a deletion in this round. They get no
     ///   further requests in it.
     /// - Returns: The number of rows that left the queue.
     private func remove(
-        _ rows: [ProtoGarbageRow], of range: RangeID, _ silent: inout Set<NodeID>
+        _ rows: [ProtoGarbageRow], of range: RangeID, _ unresponsive: inout Set<NodeID>
     ) async throws -> Int {
         let before = mirror.state
         var chunksByNode: [NodeID: [ChunkID]] = [:]
         for chunk in rows.flatMap(\.chunks).compactMap({ ChunkID(bytes: $0) }) {
-            for node in replicaNodes(of: chunk, in: before) where !silent.contains(node) {
+            for node in replicaNodes(of: chunk, in: before) where !unresponsive.contains(node) {
                 chunksByNode[node, default: []].append(chunk)
             }
         }
-        let failed = silent.union(await delete(chunksByNode))
-        silent = failed
+        let failed = unresponsive.union(await delete(chunksByNode))
+        unresponsive = failed
         let after = try await newest.state(since: before)
         let done = rows.filter { row in
             row.chunks.compactMap { ChunkID(bytes: $0) }.allSatisfy { chunk in

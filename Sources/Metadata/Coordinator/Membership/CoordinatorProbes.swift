@@ -92,6 +92,6 @@ struct ProbeHistory: Sendable {
         if node.membership == .left { return .left }
         if node.membership == .lost { return .lost }
         if isStopped || misses[node.id] == Self.missesUntilDown { return .down }
-        return misses[node.id] == 0 ? .healthy : .silent
+        return misses[node.id] == 0 ? .healthy : .suspect
     }
 }

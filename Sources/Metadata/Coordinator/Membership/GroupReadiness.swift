@@ -38,7 +38,7 @@ struct GroupReadiness {
         guard !group.voters.contains(me) else { return false }
         var plan = plan(group)
         for (node, coordinator) in coordinators
-        where !group.voters.contains(node) && [.healthy, .silent].contains(coordinator.health) {
+        where !group.voters.contains(node) && [.healthy, .suspect].contains(coordinator.health) {
             plan.coordinators[node]?.health = .healthy
             plan.learners[node] = true
         }

@@ -65,7 +65,7 @@ struct VoterController: Sendable {
         // it towards a majority.
         for voter in group.behind.union(stalled.subtracting(group.voters))
         where coordinators[voter]?.health == .healthy {
-            coordinators[voter]?.health = .silent
+            coordinators[voter]?.health = .suspect
         }
         let step = VoterPlan(
             voters: group.voters, learners: group.learners, coordinators: coordinators,

@@ -25,7 +25,7 @@ package struct VoterPlan: Equatable, Sendable {
         case healthy
         /// Missed a probe, or lags behind the log. It does not count as healthy, but is not
         /// replaced yet.
-        case silent
+        case suspect
         /// Shut down, or missed several probes in a row. A learner may replace it as a voter.
         case down
         /// No heartbeat within REPAIR_DELAY.
@@ -147,8 +147,8 @@ package struct VoterPlan: Equatable, Sendable {
         if voters.count < wantedCount { return promotion }
         if voters.count > wantedCount {
             // Do not shrink the group just because a coordinator lags for a moment.
-            let present = seats(
-                for: coordinators.keys.filter { [.healthy, .silent].contains(health($0)) })
+            let present = voterCount(
+                for: coordinators.keys.filter { [.healthy, .suspect].contains(health($0)) })
             let justified = max(present, minimumCount)
             return voters.count > justified ? removal : nil
         }
@@ -177,7 +177,7 @@ package struct VoterPlan: Equatable, Sendable {
     }
 
     private var wantedCount: Int {
-        max(seats(for: healthyVoters + readyLearners), floorCount)
+        max(voterCount(for: healthyVoters + readyLearners), floorCount)
     }
 
     /// Keeps only the oldest coordinator of each machine, so that all ranges choose the same one.
@@ -197,7 +197,7 @@ package struct VoterPlan: Equatable, Sendable {
     }
 
     /// The number of voters that these coordinators justify.
-    private func seats(for nodes: [NodeID]) -> Int {
+    private func voterCount(for nodes: [NodeID]) -> Int {
         let count = max(onePerMachine(nodes).count, min(nodes.count, Self.faultTolerantCount))
         return Self.odd(min(count, Self.votersMax))
     }

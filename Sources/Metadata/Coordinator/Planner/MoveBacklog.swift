@@ -17,22 +17,22 @@ extension ProtoMoveStatus {
         done: Set<PartitionPlanner.PullID>
     ) {
         self.init()
-        let living = Set(
+        let liveNodes = Set(
             state.nodes(of: .storage).filter { $0.isMember || $0.membership == .draining }.map(\.id)
         )
         let factor = state.replicationFactor
         for (index, (partition, place)) in zip(state.allPartitions, state.allPlaces).enumerated()
         where !place.nodes.isEmpty {
-            let replicaNodes = place.nodes.filter(living.contains)
-            guard place.redundancy(counting: living.contains).isReadable else {
+            let replicaNodes = place.nodes.filter(liveNodes.contains)
+            guard place.redundancy(counting: liveNodes.contains).isReadable else {
                 noSource += 1
                 continue
             }
-            let live = place.redundancy { living.contains($0) && !down.contains($0) }
+            let live = place.redundancy { liveNodes.contains($0) && !down.contains($0) }
             if live.isLastCopy(of: factor) { lastCopies += 1 }
             let isMoving = !place.next.isEmpty
             let planned = target.isEmpty ? place.nodes : target[index]
-            let wanted = (isMoving ? place.next : planned).filter(living.contains)
+            let wanted = (isMoving ? place.next : planned).filter(liveNodes.contains)
             let width = place.profile?.width ?? state.targetReplicationFactor
             noDestination += UInt64(max(0, width - wanted.count))
             for node in wanted {
@@ -50,6 +50,6 @@ extension ProtoMoveStatus {
                 }
             }
         }
-        self.full = full.intersection(living).sorted().map(\.data)
+        self.full = full.intersection(liveNodes).sorted().map(\.data)
     }
 }

@@ -162,7 +162,7 @@ struct PartitionMover: Sendable {
         let state = mirror.localState
         let storage = state.nodes(of: .storage)
         report(queue.unreachable(now: now), state)
-        queue.gaveUp(
+        queue.setLostNodes(
             Set(storage.filter { $0.membership == .lost || $0.membership == .left }.map(\.id)))
         let inputs = planInputs(from: entries, state, storage, &memory, queue, now: now)
         if inputs.isSettled, haveAllReported(storage, entries),
@@ -292,12 +292,12 @@ struct PartitionMover: Sendable {
                 as: ProtoPullPartitionReply.self)
             if reply.status == .full || reply.status == .diskFailed { return .full }
             guard reply.status == .done, reply.unreachable.isEmpty else {
-                let silent = reply.unreachable.compactMap { NodeID(bytes: $0) }
+                let unresponsive = reply.unreachable.compactMap { NodeID(bytes: $0) }
                 let text =
-                    silent.isEmpty
+                    unresponsive.isEmpty
                     ? "\(pull.destination) returned an error (\(reply.status.summary(reply.detail)))"
-                    : "\(pull.destination) cannot reach \(silent.map { "\($0)" }.joined(separator: ", "))"
-                return .failed(PullFailures.Reason(silent: silent, text: text))
+                    : "\(pull.destination) cannot reach \(unresponsive.map { "\($0)" }.joined(separator: ", "))"
+                return .failed(PullFailures.Reason(unresponsive: unresponsive, text: text))
             }
             if reply.failed.isEmpty { return .done }
             // No living replica node has a good copy, so waiting would not help. The old replica
@@ -317,13 +317,13 @@ struct PartitionMover: Sendable {
         } catch {
             return .failed(
                 PullFailures.Reason(
-                    silent: Self.isSilence(error) ? [pull.destination] : [],
+                    unresponsive: Self.isUnreachable(error) ? [pull.destination] : [],
                     text: "\(pull.destination): \(error)"))
         }
     }
 
     /// Whether the error counts as a failure to reach the node.
-    private static func isSilence(_ error: any Error) -> Bool {
+    private static func isUnreachable(_ error: any Error) -> Bool {
         switch error as? WireError {
         case .unreachable, .connectionLost, .deadlinePassed, .refused: true
         case .remote, .cancelled, .overloaded, .malformedReply, nil: false

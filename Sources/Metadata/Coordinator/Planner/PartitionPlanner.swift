@@ -55,7 +55,7 @@ package struct PartitionPlanner: Sendable {
     /// The placement of every partition of every pool.
     private let places: [PartitionPlace]
     /// The nodes whose copies count: members and draining nodes, even if they are down.
-    private let living: Set<NodeID>
+    private let live: Set<NodeID>
     /// The nodes that are marked lost but not removed. They may return with their copies.
     private let lost: Set<NodeID>
 
@@ -69,7 +69,7 @@ package struct PartitionPlanner: Sendable {
         self.disks = disks
         self.failures = failures
         places = state.allPlaces
-        living = Set(
+        live = Set(
             state.nodes(of: .storage)
                 .filter { $0.membership == .member || $0.membership == .draining }.map(\.id))
         lost = Set(state.nodes(of: .storage).filter { $0.membership == .lost }.map(\.id))
@@ -137,9 +137,9 @@ package struct PartitionPlanner: Sendable {
     private func plan(with nodes: [ClusterState.Node]) -> (change: Change?, target: [[NodeID]]) {
         let target = state.poolProfiles.flatMap { self.target(of: $0, on: nodes.map(layoutNode)) }
         let plan = MovePlan(
-            places: places, target: target, living: living, lost: lost, full: full,
+            places: places, target: target, live: live, lost: lost, full: full,
             unresponsive: Set(nodes.map(\.id)).subtracting(up),
-            draining: living.subtracting(nodes.map(\.id)), failures: failures,
+            draining: live.subtracting(nodes.map(\.id)), failures: failures,
             replicas: state.targetReplicationFactor,
             limits: MoveLimits(
                 movesMax: CoordinatorLimits.movesMax,
@@ -180,9 +180,9 @@ package struct PartitionPlanner: Sendable {
     /// because an empty copy must not count as a replica.
     package var pulls: [Pull] {
         moves.flatMap { partition, place -> [Pull] in
-            let sources = place.nodes.filter { living.contains($0) }
-            guard place.hasSources(among: living) else { return [] }
-            return place.receivers(among: living).filter(up.contains).map { destination in
+            let sources = place.nodes.filter { live.contains($0) }
+            guard place.hasSources(among: live) else { return [] }
+            return place.receivers(among: live).filter(up.contains).map { destination in
                 Pull(
                     partition: partition, destination: destination,
                     sources: sources.filter { $0 != destination },
@@ -195,7 +195,7 @@ package struct PartitionPlanner: Sendable {
     package var pullIDs: Set<PullID> {
         Set(
             moves.flatMap { partition, place in
-                place.receivers(among: living).map {
+                place.receivers(among: live).map {
                     PullID(partition: partition, destination: $0, epoch: state.epoch(of: partition))
                 }
             })
@@ -209,10 +209,10 @@ package struct PartitionPlanner: Sendable {
     package func commit(done: Set<PullID>, incomplete: Set<PullID> = []) -> ProtoChangePartitions? {
         let ready = moves.filter { partition, place in
             let epoch = state.epoch(of: partition)
-            return place.receivers(among: living).allSatisfy {
+            return place.receivers(among: live).allSatisfy {
                 let pullID = PullID(partition: partition, destination: $0, epoch: epoch)
                 return Mutation.isOn(.commitUnpulledMove)
-                    || living.contains($0) && done.contains(pullID)
+                    || live.contains($0) && done.contains(pullID)
             }
         }
         if ready.isEmpty { return nil }

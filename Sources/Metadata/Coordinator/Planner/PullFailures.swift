@@ -13,7 +13,7 @@ struct PullFailures {
     /// Why a pull failed and must be retried.
     struct Reason: Equatable, Sendable {
         /// The nodes that did not respond: the destination, or the sources that it contacted.
-        var silent: [NodeID]
+        var unresponsive: [NodeID]
         var text: String
     }
 
@@ -29,7 +29,7 @@ struct PullFailures {
     private var nodes: [NodeID: Streak] = [:]
     private var deferredUntil: [PartitionID: UInt64] = [:]
     /// The nodes that are lost or removed.
-    private var gone: Set<NodeID> = []
+    private var lostNodes: Set<NodeID> = []
 
     /// - Parameter begunAt: When the pull started. A long pull has made progress and may well
     ///   succeed next time, so it starts a new streak.
@@ -39,11 +39,13 @@ struct PullFailures {
             Streak(first: isNew ? now : span?.first ?? now, last: now, text: reason.text)
         }
         moves[pullID] = extended(moves[pullID])
-        for node in reason.silent { nodes[node] = extended(nodes[node]) }
+        for node in reason.unresponsive { nodes[node] = extended(nodes[node]) }
     }
 
     /// Clears the failures of nodes that have responded, or that are known to be down.
-    mutating func heard(_ answering: [NodeID]) { for node in answering { nodes[node] = nil } }
+    mutating func markReachable(_ reachable: [NodeID]) {
+        for node in reachable { nodes[node] = nil }
+    }
 
     mutating func succeeded(_ pullID: PullID) {
         moves[pullID] = nil
@@ -60,9 +62,9 @@ struct PullFailures {
     /// Resets the failures of all moves when the set of lost and removed nodes changes. Pulls no
     /// longer contact those nodes, so a move that was waiting for one may be nearly done, and the
     /// newly missing copies are more urgent than the earlier ones.
-    mutating func gaveUp(_ nodes: Set<NodeID>) {
-        guard nodes != gone else { return }
-        gone = nodes
+    mutating func setLostNodes(_ nodes: Set<NodeID>) {
+        guard nodes != lostNodes else { return }
+        lostNodes = nodes
         moves = [:]
         deferredUntil = [:]
     }

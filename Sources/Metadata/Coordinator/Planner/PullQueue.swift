@@ -59,9 +59,10 @@ struct PullQueue {
         // not report the node as unreachable.
         for pullID in moves.subtracting(pulls.map(\.id)).subtracting(done)
         where inFlight[pullID] == nil {
-            let reason = PullFailures.Reason(silent: [], text: "\(pullID.destination) is down")
+            let reason = PullFailures.Reason(
+                unresponsive: [], text: "\(pullID.destination) is down")
             failures.failed(pullID, reason, begunAt: now, now: now)
-            failures.heard([pullID.destination])
+            failures.markReachable([pullID.destination])
         }
     }
 
@@ -120,19 +121,19 @@ struct PullQueue {
             if outcome == .incomplete { incomplete.insert(pull.id) }
             done.insert(pull.id)
             failures.succeeded(pull.id)
-            failures.heard(pull.sources + [pull.destination])
+            failures.markReachable(pull.sources + [pull.destination])
         case .failed(var reason):
-            if isCutOff(pull, reason) { reason.silent = [pull.destination] }
+            if isCutOff(pull, reason) { reason.unresponsive = [pull.destination] }
             failures.failed(pull.id, reason, begunAt: begunAt, now: now)
-            if reason.silent.contains(pull.destination) {
+            if reason.unresponsive.contains(pull.destination) {
                 if failures.unreachable(now: now).contains(pull.destination) {
                     exclude(pull.destination, until: now + CoordinatorLimits.deferralMilliseconds)
                 }
-            } else if pull.sources.contains(where: { !reason.silent.contains($0) }) {
-                failures.heard([pull.destination])
+            } else if pull.sources.contains(where: { !reason.unresponsive.contains($0) }) {
+                failures.markReachable([pull.destination])
             }
         case .full:
-            failures.heard([pull.destination])
+            failures.markReachable([pull.destination])
             exclude(pull.destination, until: now + CoordinatorLimits.fullNodeBackoffMilliseconds)
         }
     }
@@ -141,7 +142,7 @@ struct PullQueue {
     /// is then the destination's. With a single source, it could be on either side.
     private func isCutOff(_ pull: Pull, _ reason: PullFailures.Reason) -> Bool {
         let replicaNodes = pull.sources.filter(up.contains)
-        return replicaNodes.count > 1 && replicaNodes.allSatisfy(reason.silent.contains)
+        return replicaNodes.count > 1 && replicaNodes.allSatisfy(reason.unresponsive.contains)
     }
 
     private mutating func exclude(_ destination: NodeID, until end: UInt64) {
@@ -160,7 +161,7 @@ struct PullQueue {
     }
 
     /// - Parameter nodes: All nodes that are lost or removed.
-    mutating func gaveUp(_ nodes: Set<NodeID>) { failures.gaveUp(nodes) }
+    mutating func setLostNodes(_ nodes: Set<NodeID>) { failures.setLostNodes(nodes) }
 
     /// Call this when this node is no longer the leader. Pulls in flight run to their end.
     mutating func stop() {

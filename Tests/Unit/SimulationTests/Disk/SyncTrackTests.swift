@@ -147,11 +147,11 @@ extension DiskTests {
             var random = SeededRandom(seed: 5)
             let copy = scratch.path + "/copy"
             try SimulatedFiles.powerCut(from: node, to: copy, using: &random)
-            let living = try SQLiteFile(copy + "/file")
+            let live = try SQLiteFile(copy + "/file")
             try dead.run("INSERT INTO t VALUES (2); PRAGMA wal_checkpoint(TRUNCATE)")
-            try living.run("INSERT INTO t VALUES (3)")
+            try live.run("INSERT INTO t VALUES (3)")
             dead.close()
-            #expect(try living.rows("SELECT x FROM t ORDER BY x") == [["1"], ["3"]])
+            #expect(try live.rows("SELECT x FROM t ORDER BY x") == [["1"], ["3"]])
             #expect(try SQLiteFile(node + "/file").rows("SELECT x FROM t") == [["1"], ["2"]])
         }
 
