@@ -82,7 +82,8 @@ package struct StripeLayout: Hashable, Sendable {
 
     /// - Returns: 0 where the chunk has ended.
     package func blockBytes(slot: Int, stripe: Int) -> Int {
-        let (count, rest) = (profile.dataCount, chunkBytes - stripe * stripeBytes)
+        let count = profile.dataCount
+        let rest = chunkBytes - stripe * stripeBytes
         let length = stripe == splitStripe ? (rest + count - 1) / count : Limits.encryptedBlockBytes
         return max(0, min(length, rest - (slot < count ? slot : 0) * length))
     }

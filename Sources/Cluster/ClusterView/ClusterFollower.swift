@@ -208,7 +208,8 @@ package final class ClusterFollower: Sendable {
             }
             switch await watch(node, isSlow: slow == node && !isFresh, mayWait: slow == nil) {
             case .timedOut(let problem):
-                (slow, slowSince) = (node, clocks.monotonic.milliseconds)
+                slow = node
+                slowSince = clocks.monotonic.milliseconds
                 search.failed(node)
                 recordError(node, problem)
             case .updated:

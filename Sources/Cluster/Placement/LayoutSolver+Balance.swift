@@ -37,7 +37,8 @@ extension LayoutSolver {
         }
         // No eligible node is below its quota, so choose the one that exceeds it least.
         let least = destinations.min {
-            let (left, right) = (load[$0] - quota[$0], load[$1] - quota[$1])
+            let left = load[$0] - quota[$0]
+            let right = load[$1] - quota[$1]
             return left != right
                 ? left < right : tieBreaker(partition, $0) > tieBreaker(partition, $1)
         }
@@ -69,7 +70,8 @@ extension LayoutSolver {
     private mutating func pull(into destination: Int) -> Bool {
         let sources = ids.indices.filter { load[$0] > quota[$0] }
             .sorted {
-                let (left, right) = (load[$0] - quota[$0], load[$1] - quota[$1])
+                let left = load[$0] - quota[$0]
+                let right = load[$1] - quota[$1]
                 return left != right ? left > right : $0 < $1
             }
         for source in sources {
@@ -89,7 +91,8 @@ extension LayoutSolver {
     private mutating func push(outOf source: Int) -> Bool {
         let destinations = ids.indices.filter { load[$0] < quota[$0] }
             .sorted {
-                let (left, right) = (quota[$0] - load[$0], quota[$1] - load[$1])
+                let left = quota[$0] - load[$0]
+                let right = quota[$1] - load[$1]
                 return left != right ? left > right : $0 < $1
             }
         for destination in destinations {

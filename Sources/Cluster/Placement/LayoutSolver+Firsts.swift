@@ -18,7 +18,8 @@ extension LayoutSolver {
         }
         for partition in unassigned {
             let node = replicaNodes[partition].min {
-                let (left, right) = (firsts.count($0) * load[$1], firsts.count($1) * load[$0])
+                let left = firsts.count($0) * load[$1]
+                let right = firsts.count($1) * load[$0]
                 return left != right
                     ? left < right : tieBreaker(partition, $0) > tieBreaker(partition, $1)
             }

@@ -130,7 +130,8 @@ struct LayoutSolver {
         guard machineMayRelease(partition, from: source),
             machineMayTake(partition, on: destination, isZoneOpen: true)
         else { return false }
-        let (from, to) = (zoneOf[source], zoneOf[destination])
+        let from = zoneOf[source]
+        let to = zoneOf[destination]
         if from == to { return true }
         return replicaCount(of: partition, zone: from) > zoneLower[from]
             && replicaCount(of: partition, zone: to) < zoneUpper[to]

@@ -23,7 +23,8 @@ package struct UsableSpace {
     /// number of one-byte partitions that can be placed.
     private func bytesPerSlot(width: Int, parity: Int?) -> UInt64 {
         guard width > 0, free.count >= width else { return 0 }
-        var (low, high) = (0, free.reduce(0, +) / width)
+        var low = 0
+        var high = free.reduce(0, +) / width
         while low < high {
             let middle = high - (high - low) / 2
             let pool = PoolShares(

@@ -83,7 +83,8 @@ package final class StorageIdentity: Sendable {
     }
 
     private func azureToken(_ deadline: CloudDeadline) async throws(CloudError) -> BearerToken {
-        let (audience, shell) = (AzureMetadata.storage, clients.shell)
+        let audience = AzureMetadata.storage
+        let shell = clients.shell
         guard pod.hasAzureIdentity else { return try await clients.azure.token(audience, deadline) }
         if let known = clients.azure.tokens.token(audience, now: shell.clocks.wall) { return known }
         let token = try await pod.azureToken(audience, shell, deadline)

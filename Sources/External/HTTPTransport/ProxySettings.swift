@@ -52,7 +52,8 @@ package struct ProxySettings: Sendable {
     package func server(for endpoint: HTTPEndpoint) -> Result<Server, Invalid>? {
         guard let server = endpoint.isSecure ? secure : plain else { return nil }
         let host = endpoint.host.trimmingCharacters(in: CharacterSet(charactersIn: "[]."))
-        let (address, port) = (IPAddress(host), endpoint.port ?? (endpoint.isSecure ? 443 : 80))
+        let address = IPAddress(host)
+        let port = endpoint.port ?? (endpoint.isSecure ? 443 : 80)
         let isExempt = exemptions.contains {
             switch $0 {
             case .all: true
@@ -83,9 +84,11 @@ package struct ProxySettings: Sendable {
     private static func exemption(_ text: Substring) -> Exemption {
         if text == "*" { return .all }
         if let range = IPRange(text) { return .range(range) }
-        var (name, port) = (text, Int?.none)
+        var name = text
+        var port = Int?.none
         if let colon = text.lastIndex(of: ":"), let number = Int(text[colon...].dropFirst()) {
-            (name, port) = (text[..<colon], number)
+            name = text[..<colon]
+            port = number
         }
         return .domain(name.trimmingCharacters(in: CharacterSet(charactersIn: "*.[]")), port: port)
     }

@@ -39,7 +39,8 @@ package struct S3Fault: Equatable, Sendable {
             message = (root.text(of: "Message") ?? "").prefix(300).printable
         } else {
             if reply.isSuccess { return nil }
-            (code, message) = ("error", "the response has no error document")
+            code = "error"
+            message = "the response has no error document"
         }
     }
 

@@ -217,7 +217,8 @@ struct PeerDestination: ReplicationDestination {
 extension ProtoReplica {
     fileprivate init(_ item: ProtoReplicationItem) {
         self.init()
-        (head, tags) = (item.head.replicated, item.tags)
+        head = item.head.replicated
+        tags = item.tags
         sequence = item.sequence &- item.head.origin.displacement
         isImported = item.head.hasOrigin && sequence < VersionID.importedSequenceEnd
     }

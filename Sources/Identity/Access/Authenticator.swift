@@ -77,8 +77,12 @@ package struct Authenticator: Sendable {
             self.session = session
             keyGeneration = entry?.sessionGeneration
             if let role = session?.subject {
-                (user, subject, policyRevision) = (role.account, role, 0)
-                (isRoot, isUnrestrictedKey, isKeySelfNamed) = (false, false, false)
+                user = role.account
+                subject = role
+                policyRevision = 0
+                isRoot = false
+                isUnrestrictedKey = false
+                isKeySelfNamed = false
                 return
             }
             guard let entry else { preconditionFailure("only a web identity has no key") }

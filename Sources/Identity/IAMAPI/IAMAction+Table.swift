@@ -34,7 +34,8 @@ extension IAMAction {
     ]
 
     private static func ofPolicyOwner(_ kind: ProtoEntityKind) -> [IAMAction] {
-        let (noun, name) = (kind.noun, kind.selector)
+        let noun = kind.noun
+        let name = kind.selector
         return [
             Self("List\(noun)s", .list, kind, optional: paged("PathPrefix")),
             Self("Delete\(noun)", .delete, kind, [name]),
@@ -89,7 +90,8 @@ extension IAMAction {
     ]
 
     private static var providers: [IAMAction] {
-        let (noun, arn) = (ProtoEntityKind.provider.noun, ProtoEntityKind.provider.selector)
+        let noun = ProtoEntityKind.provider.noun
+        let arn = ProtoEntityKind.provider.selector
         return [
             Self(
                 "Create\(noun)", .create, .provider, ["Url"],

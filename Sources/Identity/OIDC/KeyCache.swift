@@ -38,7 +38,8 @@ struct KeyCache {
     mutating func record(_ result: Result<ProviderMetadata, OIDCError>, at now: MonotonicTime) {
         switch result {
         case .success(let metadata):
-            (fetched, failure) = ((metadata, now.milliseconds), nil)
+            fetched = (metadata, now.milliseconds)
+            failure = nil
             nextRefresh = now.milliseconds + OIDCLimits.refreshMilliseconds
         case .failure(let error):
             failure = error

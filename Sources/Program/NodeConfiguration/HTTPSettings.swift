@@ -22,7 +22,8 @@ package struct HTTPSettings: Sendable, Equatable {
         reader.read([
             .http.tlsRequired, .http.customerKeysOverHTTP, .http.signatureV2, .http.console,
         ])
-        let (chain, key) = (reader.value(.http.tlsCertFile), reader.value(.http.tlsKeyFile))
+        let chain = reader.value(.http.tlsCertFile)
+        let key = reader.value(.http.tlsKeyFile)
         guard role == .gateway else { return }
         trustedProxies = proxies
         if reader.value(.http.console) { consoleAddress = Self.readConsoleAddress(&reader) }

@@ -89,7 +89,8 @@ extension NodeConfiguration {
     }
 
     private static func check(_ plan: DiscoveryPlan, _ reader: inout SettingReader) {
-        let (discovery, clusterName) = (plan.discovery, plan.clusterName)
+        let discovery = plan.discovery
+        let clusterName = plan.clusterName
         let methods = discovery.methods
         if methods.contains(.dns) {
             reader.reportMissing(

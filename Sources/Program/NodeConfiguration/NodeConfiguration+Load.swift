@@ -33,15 +33,18 @@ extension NodeConfiguration {
         let dataPath = readDataPath(&reader) ?? ""
         // This setting is read here only to order its problem among the others.
         reader.read([.node.replicationFactor])
-        let (erasureCoding, seeds) = (readErasureCoding(&reader), reader.addresses(.node.seedNodes))
+        let erasureCoding = readErasureCoding(&reader)
+        let seeds = reader.addresses(.node.seedNodes)
         let capacity = disks.isSet ? nil : readCapacity(&reader, type)
         reader.read([.node.zone])
         let clusterName = reader.validValue(.node.clusterName) ?? ""
         let secrets = reader.hexKeys(.node.clusterSecret, countMax: 2)
         reader.read([.node.joinToken])
         let bootstrapExpect = reader.validValue(.node.bootstrapExpect) ?? 1
-        let (formation, rootKey) = (readFormation(&reader) ?? .auto, readRootKey(&reader))
-        let (keys, vault) = (reader.encryptionKeys(), reader.vault(isUsed: role == .gateway))
+        let formation = readFormation(&reader) ?? .auto
+        let rootKey = readRootKey(&reader)
+        let keys = reader.encryptionKeys()
+        let vault = reader.vault(isUsed: role == .gateway)
         reader.read([
             .s3.region, .s3.gatewayMemory, .data.metadataRanges, .data.repairDelay,
             .data.garbageGrace, .data.sweepAge, .data.staleUploadsExpiry, .data.lifecycleDay,
@@ -49,7 +52,8 @@ extension NodeConfiguration {
         ])
         let backup = readBackup(&reader, role, sources)
         reader.read([.data.scrubInterval, .data.fsckInterval, .data.repairRate, .data.scrubRate])
-        let (http, audit) = (HTTPSettings(&reader, role), AuditDestination(&reader, role))
+        let http = HTTPSettings(&reader, role)
+        let audit = AuditDestination(&reader, role)
         let provisioning = readProvisioning(&reader, role, sources)
         reader.read([.data.inlineLimit, .log.level, .log.format])
         let discovery = readDiscovery(&reader)
@@ -127,7 +131,8 @@ extension NodeConfiguration {
             address = HostPort(host: own, port: listen.port)
             from = .derived("the machine's address")
         } else if let own = HostPort(reader.machine.hostName, defaultPort: listen.port) {
-            (address, from) = (own, .hostName)
+            address = own
+            from = .hostName
         } else {
             reader.reportMissing(
                 .node.advertiseAddress, "is not set and this machine has no address",
@@ -221,7 +226,8 @@ extension NodeConfiguration {
     }
 
     private static func checkDomains(_ reader: inout SettingReader) {
-        let (api, website) = (reader.value(.s3.domain), reader.value(.s3.websiteDomain))
+        let api = reader.value(.s3.domain)
+        let website = reader.value(.s3.websiteDomain)
         if website != nil, website == api {
             reader.refuse(
                 .s3.websiteDomain, "is the same as S3_DOMAIN",

@@ -10,11 +10,12 @@ extension SettingReader {
 
     /// - Parameter isUsed: If not, incomplete settings are no problem: roles may share a file.
     mutating func vault(isUsed: Bool) -> VaultSettings? {
-        let (endpoint, authentication) = (vaultEndpoint(), vaultAuthentication(isUsed: isUsed))
-        let (ringKey, oldRingKey) = (
-            transitKey(.keys.vaultRingKey), transitKey(.keys.vaultOldRingKey)
-        )
-        let (mount, namespace) = (vaultPath(.keys.vaultMount), vaultPath(.keys.vaultNamespace))
+        let endpoint = vaultEndpoint()
+        let authentication = vaultAuthentication(isUsed: isUsed)
+        let ringKey = transitKey(.keys.vaultRingKey)
+        let oldRingKey = transitKey(.keys.vaultOldRingKey)
+        let mount = vaultPath(.keys.vaultMount)
+        let namespace = vaultPath(.keys.vaultNamespace)
         let certificates = certificates(.keys.vaultCAFile, isUsed: isUsed || authentication != nil)
         let interval = value(.keys.vaultCheckInterval)
         if ringKey != nil, ringKey == oldRingKey {
@@ -65,9 +66,12 @@ extension SettingReader {
     }
 
     private mutating func vaultAuthentication(isUsed: Bool) -> VaultSettings.Authentication? {
-        let (token, secretID) = (vaultSecret(.keys.vaultToken), vaultSecret(.keys.vaultSecretID))
-        let (roleID, role) = (text(.keys.vaultRoleID), text(.keys.vaultKubernetesRole))
-        let (mount, jwtPath) = (vaultPath(.keys.vaultAuthMount), text(.keys.vaultJWTFile))
+        let token = vaultSecret(.keys.vaultToken)
+        let secretID = vaultSecret(.keys.vaultSecretID)
+        let roleID = text(.keys.vaultRoleID)
+        let role = text(.keys.vaultKubernetesRole)
+        let mount = vaultPath(.keys.vaultAuthMount)
+        let jwtPath = text(.keys.vaultJWTFile)
         let methods = [Setting.keys.vaultToken, .keys.vaultRoleID, .keys.vaultKubernetesRole].filter
         {
             values[$0] != nil

@@ -134,7 +134,8 @@ package struct DeliveryConfirmation: Codable, Sendable, Equatable {
     package var reason: String?
 
     package init(_ state: State, reason: String? = nil) {
-        (self.state, self.reason) = (state, reason)
+        self.state = state
+        self.reason = reason
     }
 }
 

@@ -7,7 +7,8 @@ package struct ReclaimRequest: Codable, Sendable, Equatable {
     package var deletePlainFiles: Bool?
 
     package init(isDryRun: Bool, acceptFailures: Bool) {
-        (self.isDryRun, self.acceptFailures) = (isDryRun, acceptFailures)
+        self.isDryRun = isDryRun
+        self.acceptFailures = acceptFailures
     }
 }
 

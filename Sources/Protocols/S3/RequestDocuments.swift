@@ -12,9 +12,8 @@ package struct CreateBucketDocument: Sendable {
         guard !bytes.isEmpty else { return }
         let root = try XMLReader.read(bytes)
         guard root.isRoot("CreateBucketConfiguration") else { throw XMLReader.malformed }
-        let (supported, ofDirectoryBuckets) = (
-            ["LocationConstraint", "Tags"], ["Location", "Bucket"]
-        )
+        let supported = ["LocationConstraint", "Tags"]
+        let ofDirectoryBuckets = ["Location", "Bucket"]
         for child in root.children where !supported.contains(child.name) {
             guard ofDirectoryBuckets.contains(child.name), child.children.isEmpty,
                 child.trimmedText.isEmpty

@@ -222,7 +222,8 @@ private struct AuthorizationFields {
         bytes.forEachPart(separator: UInt8(ascii: ",")) { part in
             let field = part.trimmingBlanks
             guard let mark = field.firstIndex(of: UInt8(ascii: "=")) else { return }
-            let (name, value) = (field.part(..<mark), field.part((mark + 1)...))
+            let name = field.part(..<mark)
+            let value = field.part((mark + 1)...)
             if name.equals("Credential") {
                 credential = value.text
             } else if name.equals("SignedHeaders") {

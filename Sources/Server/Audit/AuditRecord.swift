@@ -161,7 +161,8 @@ package struct AuditRecord {
     }
 
     private func addIdentities(to line: inout JSONLine) {
-        let (arn, claim) = (AuditLimits.arnBytesMax, AuditLimits.claimBytesMax)
+        let arn = AuditLimits.arnBytesMax
+        let claim = AuditLimits.claimBytesMax
         if let principal { line.add("principal", principal.utf8, bytesMax: arn) }
         if let issuer { line.add("issuer", issuer.utf8, bytesMax: claim) }
         if let subject { line.add("subject", subject.utf8, bytesMax: claim) }

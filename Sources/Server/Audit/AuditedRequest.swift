@@ -36,7 +36,8 @@ package struct AuditedRequest {
         if head.path.hasPrefix("/-/"), S3Target.bucket(inHost: host, domain: domain) == nil {
             read(AdminRequest(head))
         } else if let target = try? S3Target(path: head.path, host: host, domain: domain) {
-            (bucket, key) = (target.bucket, target.key)
+            bucket = target.bucket
+            key = target.key
             if let query { readOperation(head, target, query) }
         } else if head.path.hasPrefix("/") {
             path = head.path
@@ -62,9 +63,12 @@ package struct AuditedRequest {
     }
 
     mutating func read(_ request: AdminRequest) {
-        (bucket, key) = (nil, nil)
+        bucket = nil
+        key = nil
         operation = request.auditName.map { "Admin \($0)" } ?? "Admin"
-        (isAdmin, resource, isForced) = (true, request.resource, request.isForced)
+        isAdmin = true
+        resource = request.resource
+        isForced = request.isForced
         createsUserKey = request.matches(adminAPI.users.createKey)
     }
 

@@ -39,7 +39,8 @@ package final class StatusMonitor: Sendable {
         // A gateway that has only just started would report that it has no contact.
         _ = await follower.wait(atMost: .seconds(Self.intervalSecondsMin)) { $0.cluster != nil }
         while !Task.isCancelled {
-            let (polledAt, before) = (clocks.monotonic.milliseconds, activity)
+            let polledAt = clocks.monotonic.milliseconds
+            let before = activity
             var report = await StatusReport.collect(pool, follower)
             report.problems += gateway.backupStatus?.problems ?? []
             await targets.describe(in: &report)

@@ -297,7 +297,9 @@ package final class Exchange: @unchecked Sendable {
     private func stream(_ body: ObjectBody, after head: EventLoopFuture<Void>) async throws {
         // The body holds the memory reservation for its bytes.
         defer { withExtendedLifetime(body) {} }
-        var (iterator, rest, sent) = (body.makeAsyncIterator(), ByteBuffer(), head)
+        var iterator = body.makeAsyncIterator()
+        var rest = ByteBuffer()
+        var sent = head
         while true {
             stopWaiting()
             if rest.readableBytes == 0 {

@@ -24,7 +24,9 @@ package final class TraceSession: Sendable {
     package init(
         _ filter: TraceFilter, tracer: RequestTracer, pool: WirePool, follower: ClusterFollower
     ) throws {
-        (self.tracer, self.pool, self.follower) = (tracer, pool, follower)
+        self.tracer = tracer
+        self.pool = pool
+        self.follower = follower
         poll = TracePoll(listener: .random(in: 0 ... .max), filter: filter)
         farewell = ByteBuffer(bytes: try JSONEncoder().encode(TracePoll(listener: poll.listener)))
         guard tracer.sessions.add(1, ordering: .relaxed).newValue <= TraceLimits.listenersMax,
@@ -90,7 +92,8 @@ package final class TraceSession: Sendable {
             guard let own = try? tracer.take(poll) else {
                 throw S3Error(.operationAborted, "The trace stalled, and another took its place.")
             }
-            var (events, rest) = (Self.events(in: own, of: tracer.nodeName), peers[...])
+            var events = Self.events(in: own, of: tracer.nodeName)
+            var rest = peers[...]
             repeat {
                 let some = Array(rest.prefix(TraceLimits.pollsAtOnce))
                 rest = rest.dropFirst(some.count)
@@ -100,7 +103,8 @@ package final class TraceSession: Sendable {
                 let now = tracer.clocks.monotonic.milliseconds
                 if events.isEmpty, now - written < TraceLimits.keepAliveMilliseconds { continue }
                 try await send(events.sorted { $0.order < $1.order })
-                (events, written) = ([], now)
+                events = []
+                written = now
             } while !rest.isEmpty
         }
         throw S3Error(.serviceUnavailable, "The gateway is shutting down.")

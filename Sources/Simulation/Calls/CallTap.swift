@@ -43,7 +43,9 @@ final class CallTap {
     private var calls: [UInt32: (call: ObservedCall, check: ResponseChecker.Check?)] = [:]
 
     init(from caller: String, to callee: String, _ listeners: CallListeners) {
-        (self.caller, self.callee, self.listeners) = (caller, callee, listeners)
+        self.caller = caller
+        self.callee = callee
+        self.listeners = listeners
         raftListener = listeners.durability.listener(from: caller, to: callee)
     }
 

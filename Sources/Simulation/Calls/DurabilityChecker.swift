@@ -134,7 +134,8 @@ final class DurabilityChecker {
     ) throws -> String? {
         let marks = marks.filter { $0.value > record.applied[$0.key] ?? 0 }
         guard !marks.isEmpty else { return nil }
-        let (directory, copy) = (node.directory + "/catalogue", node.home + "-drill")
+        let directory = node.directory + "/catalogue"
+        let copy = node.home + "-drill"
         let allLost = try SimulatedFiles.choices(under: directory).map { _ in 0 }
         defer { try? FileManager.default.removeItem(atPath: copy) }
         try SimulatedFiles.powerCut(from: directory, to: copy, variant: allLost)

@@ -141,7 +141,9 @@ private struct StorageView {
         guard let process = node.process, let storage = process.storage,
             let store = storage.openStore
         else { return nil }
-        (self.node, self.storage, self.store) = (node, storage, store)
+        self.node = node
+        self.storage = storage
+        self.store = store
         id = process.identity.node
         formerMap = storage.map
     }
@@ -175,7 +177,8 @@ private struct StorageView {
 
     /// Whether the copy is missing. False if it may have been dropped as a stray since the request.
     func lacks(_ chunk: ChunkID) -> Bool {
-        let (map, partition) = (storage.map, chunk.partition)
+        let map = storage.map
+        let partition = chunk.partition
         return map.epoch(of: partition) == formerMap.epoch(of: partition)
             && (map[partition].nodes + map[partition].next).contains(id)
             && copy(of: chunk) == .absent

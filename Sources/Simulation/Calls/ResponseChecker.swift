@@ -29,7 +29,9 @@ final class ResponseChecker {
     private var refusers: [Data: String] = [:]
 
     init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ monitor: ClusterMonitor) {
-        (self.time, self.nodes, self.monitor) = (time, nodes, monitor)
+        self.time = time
+        self.nodes = nodes
+        self.monitor = monitor
     }
 
     /// Call this when the request arrives.

@@ -30,7 +30,8 @@ struct IndeterminateWrites {
 
     /// Calls `body` with each configuration to which one indeterminate write leads.
     func forEachNext(after configuration: Configuration, _ body: (Configuration) -> Void) {
-        let (state, used) = (configuration.place.state, configuration.used)
+        let state = configuration.place.state
+        let used = configuration.used
         func next(_ state: KeyState, _ used: UsedWrites) {
             var next = configuration
             next.place.state = state

@@ -101,7 +101,8 @@ struct LinearizabilitySearch {
 
     /// Everything that can take effect now, and what it leads to.
     private func addNext(after configuration: Configuration, to work: inout [Configuration]) {
-        let (state, done) = (configuration.place.state, configuration.place.done)
+        let state = configuration.place.state
+        let done = configuration.place.done
         var others = pending.all.subtracting(done)
         while let other = others.popFirst() {
             let step = pending.step(in: other)

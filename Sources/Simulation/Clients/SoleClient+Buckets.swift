@@ -49,7 +49,8 @@ extension SoleClient {
     /// The upload must be refused or be deleted with the bucket. ``RangeContent`` finds any that
     /// remains.
     private func beginUploadSoon(_ gateway: ObjectService) -> Task<Void, Never> {
-        let (name, delay) = (bucket.name, draw(0...4))
+        let name = bucket.name
+        let delay = draw(0...4)
         return Task {
             let error = await Self.outcome { [clocks] in
                 try await clocks.sleep(for: .milliseconds(delay))

@@ -263,7 +263,9 @@ struct PacedSource: ByteSource {
     private let pauseMilliseconds: Int
 
     init(_ bytes: ByteBuffer, clocks: SimulatedClocks, pauseMilliseconds: Int) {
-        (rest, self.clocks, self.pauseMilliseconds) = (bytes, clocks, pauseMilliseconds)
+        rest = bytes
+        self.clocks = clocks
+        self.pauseMilliseconds = pauseMilliseconds
     }
 
     mutating func next() async throws -> ByteBuffer? {

@@ -35,7 +35,9 @@ final class SoleClient: @unchecked Sendable {
         _ time: SimulatedTime, _ settings: Scenario.ClientSettings, graceMilliseconds: Int64,
         gateways: @escaping @Sendable () -> [ObjectService]
     ) {
-        (self.time, self.settings, self.gateways) = (time, settings, gateways)
+        self.time = time
+        self.settings = settings
+        self.gateways = gateways
         self.graceMilliseconds = graceMilliseconds
         clocks = SimulatedClocks(time)
     }

@@ -55,7 +55,9 @@ struct ClusterInspection {
         _ nodes: [SimulatedNode], _ settings: ClusterSimulation.Settings, _ monitor: ClusterMonitor,
         at now: WallTime, isDeep: Bool = false
     ) {
-        (self.settings, self.monitor, self.now) = (settings, monitor, now)
+        self.settings = settings
+        self.monitor = monitor
+        self.now = now
         for number in 0...settings.rangeCount {
             do {
                 try inspect(RangeID(rawValue: UInt32(number)), nodes)

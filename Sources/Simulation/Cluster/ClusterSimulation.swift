@@ -117,7 +117,8 @@ package final class ClusterSimulation: @unchecked Sendable {
         monitor = ClusterMonitor(scenario.settings)
         home = directory + "/world-\(seed)-\(ProcessInfo.processInfo.processIdentifier)"
         let network = SimulatedNetwork(time)
-        (self.time, self.network) = (time, network)
+        self.time = time
+        self.network = network
         add(.coordinator, settings.coordinatorCount + settings.spareCoordinatorCount)
         monitor.lost = Set(nodes.dropFirst(settings.coordinatorCount).map(\.name))
         add(.storage, settings.storageCount)

@@ -163,13 +163,15 @@ extension SimulatedChannel: ChannelCore {
         }
         isClosed = true
         for (_, written) in unflushed { written?.fail(error) }
-        (unflushed, unflushedBytes) = ([], 0)
+        unflushed = []
+        unflushedBytes = 0
         let wasActive = isActive
         isActive = false
         promise?.succeed()
         if wasActive { pipeline.fireChannelInactive() }
         onClose?()
-        (onFlush, onClose) = (nil, nil)
+        onFlush = nil
+        onClose = nil
         // Deferred until the current pipeline event has finished.
         loop.execute {
             self.removeHandlers(pipeline: self.pipeline)

@@ -74,7 +74,8 @@ private final class Direction: SimulatedEvent, @unchecked Sendable {
         from sender: SimulatedConnection.End, to receiver: SimulatedConnection.End,
         isToServer: Bool, _ tap: CallTap?, _ network: SimulatedNetwork, _ time: SimulatedTime
     ) {
-        (self.sender, self.receiver) = (sender.channel, receiver.channel)
+        self.sender = sender.channel
+        self.receiver = receiver.channel
         link = SimulatedNetwork.Link(from: sender.name, to: receiver.name)
         self.isToServer = isToServer
         self.tap = tap

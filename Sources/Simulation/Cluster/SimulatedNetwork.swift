@@ -176,7 +176,8 @@ final class SimulatedNetwork: @unchecked Sendable {
             let age = Self.resetAges.randomElement(using: &time.random) ?? 0
             time.after(.random(in: 0...age, using: &time.random)) { [weak self] in self?.reset(id) }
         }
-        let (near, far) = (connection.client.channel, connection.server.channel)
+        let near = connection.client.channel
+        let far = connection.server.channel
         listener.loop.runInLoop {
             do {
                 far.activate()

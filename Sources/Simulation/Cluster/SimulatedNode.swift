@@ -237,7 +237,8 @@ final class SimulatedNode: @unchecked Sendable {
         guard let process else { return }
         self.process = nil
         if settings.upgrades { supportedVersions = .simulatedNext }
-        let (before, deadDisk) = (directory, chunkDisk)
+        let before = directory
+        let deadDisk = chunkDisk
         generation += 1
         logDisk = SimulatedDisk()
         logDisk.heal(capacity: logCapacity)

@@ -19,7 +19,8 @@ import Wire
 /// the role's main loop.
 extension SimulatedProcess {
     func coordinator(_ dependencies: Dependencies) throws -> @Sendable () async throws -> Void {
-        let (node, directory) = (dependencies.node, dependencies.directory)
+        let node = dependencies.node
+        let directory = dependencies.directory
         let settings = node.settings
         var configuration = Coordinator.Configuration(
             me: FormationProposal.Member(
@@ -34,10 +35,14 @@ extension SimulatedProcess {
                     erasureCoding: settings.erasureProfile?.description)),
             settings: settings.ofCoordinator)
         configuration.supportedVersions = node.supportedVersions
-        let (clocks, pool, loop, logger) = (
-            dependencies.clocks, dependencies.pool, dependencies.loop, dependencies.logger
-        )
-        let (me, disk, monitor, name) = (identity.node, logDisk, node.monitor, node.name)
+        let clocks = dependencies.clocks
+        let pool = dependencies.pool
+        let loop = dependencies.loop
+        let logger = dependencies.logger
+        let me = identity.node
+        let disk = logDisk
+        let monitor = node.monitor
+        let name = node.name
         let coordinator = try Coordinator(
             configuration,
             on: Coordinator.Dependencies(
@@ -108,7 +113,8 @@ extension SimulatedProcess {
     }
 
     func storage(_ dependencies: Dependencies) -> @Sendable () async throws -> Void {
-        let (node, directory) = (dependencies.node, dependencies.directory)
+        let node = dependencies.node
+        let directory = dependencies.directory
         let settings = node.settings
         let storage = StorageNode(
             StorageNode.Configuration(
@@ -129,7 +135,8 @@ extension SimulatedProcess {
 
     /// A gateway without HTTP: its view of the cluster, its heartbeats and its object service.
     func gateway(_ dependencies: Dependencies) -> @Sendable () async throws -> Void {
-        let (node, directory) = (dependencies.node, dependencies.directory)
+        let node = dependencies.node
+        let directory = dependencies.directory
         let follower = ClusterFollower(
             pool: dependencies.pool, addresses: dependencies.addresses, clocks: dependencies.clocks,
             logger: dependencies.logger,
@@ -142,7 +149,8 @@ extension SimulatedProcess {
             monitor.check($0, as: view.snapshot)
         }
         let catalogue = RemoteCatalogueClient(follower: follower, clocks: dependencies.clocks)
-        (self.catalogue, self.follower) = (catalogue, follower)
+        self.catalogue = catalogue
+        self.follower = follower
         let chunks = RemoteChunkClient(
             pool: dependencies.pool, clocks: dependencies.clocks, logger: dependencies.logger)
         self.chunks = chunks

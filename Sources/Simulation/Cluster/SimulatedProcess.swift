@@ -44,11 +44,13 @@ final class SimulatedProcess: @unchecked Sendable {
     var unreadiness: @Sendable () async -> String? = { "starting" }
 
     init(_ node: SimulatedNode) throws {
-        let (time, network) = (node.time, node.network)
+        let time = node.time
+        let network = node.network
         processor = SimulatedProcessor(time, of: node.name)
         let clocks = SimulatedClocks(time, driftMillionths: node.driftMillionths, on: processor)
         let loop = SimulatedLoop(time, clocks: clocks)
-        (self.clocks, self.loop) = (clocks, loop)
+        self.clocks = clocks
+        self.loop = loop
         logDisk = ProcessDisk(node.logDisk)
         var random = Randomness.system
         let directory = try DataDirectory.open(

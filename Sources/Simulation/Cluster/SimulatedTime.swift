@@ -199,7 +199,8 @@ package final class SimulatedTime: @unchecked Sendable {
     /// Runs `body` inside the simulation without advancing time. Outside code that starts tasks
     /// must use it, so that they run on this scheduler.
     package func perform<Value>(_ body: () throws -> Value) rethrows -> Value {
-        let (outer, partitions) = (dst_simulation(), dst_partitions())
+        let outer = dst_simulation()
+        let partitions = dst_partitions()
         dst_set_simulation(Unmanaged.passUnretained(self).toOpaque(), partitionCount)
         defer { dst_set_simulation(outer, partitions) }
         return try body()

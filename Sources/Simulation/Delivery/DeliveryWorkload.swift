@@ -39,12 +39,12 @@ final class DeliveryWorkload: Workload, @unchecked Sendable {
     private var isStopped = false
 
     init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ monitor: ClusterMonitor) {
-        (self.time, self.monitor) = (time, monitor)
+        self.time = time
+        self.monitor = monitor
         clocks = SimulatedClocks(time)
         operatorClient = OperatorClient(nodes: nodes)
-        let (usual, least) = (
-            ChangeLogLimits.queueBytesDefault, ChangeLogLimits.queueBytes.lowerBound
-        )
+        let usual = ChangeLogLimits.queueBytesDefault
+        let least = ChangeLogLimits.queueBytes.lowerBound
         events = SimulatedTarget("events", .webhook, queueBytes: usual, time, monitor)
         site = SimulatedTarget("site", .s3, queueBytes: least, time, monitor)
         monitor.targets = [events.record.name: events, site.record.name: site]

@@ -34,7 +34,8 @@ final class SimulatedTarget: @unchecked Sendable {
         record = .with {
             ($0.name, $0.type, $0.queueBytesMax, $0.accounts) = (name, type, queueBytes, ["*"])
         }
-        (self.time, self.monitor) = (time, monitor)
+        self.time = time
+        self.monitor = monitor
     }
 
     fileprivate func handler(_ log: ChangeLog, _ clocks: SimulatedClocks) -> any ChangeHandler {

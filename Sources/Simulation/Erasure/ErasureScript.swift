@@ -66,7 +66,8 @@ extension ErasureWorkload {
 
     private func returnWithOldSlots() throws {
         let nodes = try replicaNodes(of: sampler.chunks.first)
-        let (returning, draining) = (nodes[0], nodes[1])
+        let returning = nodes[0]
+        let draining = nodes[1]
         guard let identity = returning.process?.identity.node else { return }
         try time.perform { try returning.crash(losesPower: true) }
         try expect("\(returning.name) is down, and replaced") {

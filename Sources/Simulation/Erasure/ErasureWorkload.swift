@@ -31,7 +31,9 @@ final class ErasureWorkload: @unchecked Sendable {
     /// - Returns: `nil` if the scenario has no erasure coding.
     init?(_ simulation: ClusterSimulation, note: @escaping (String) -> Void) {
         guard let script = simulation.scenario.erasure else { return nil }
-        (self.simulation, self.script, self.note) = (simulation, script, note)
+        self.simulation = simulation
+        self.script = script
+        self.note = note
         var settings = simulation.scenario.clients
         // A last stripe that is short, full, and of one block or less.
         settings.sizes = [131_073, 196_608, 200_000, 270_000]

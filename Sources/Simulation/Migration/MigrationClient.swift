@@ -16,7 +16,9 @@ final class MigrationClient: @unchecked Sendable {
     private unowned let workload: MigrationWorkload
 
     init(_ bucket: BucketInfo, isVersioned: Bool, _ workload: MigrationWorkload) {
-        (self.bucket, self.isVersioned, self.workload) = (bucket, isVersioned, workload)
+        self.bucket = bucket
+        self.isVersioned = isVersioned
+        self.workload = workload
         source = SimulatedSource(workload.time)
     }
 

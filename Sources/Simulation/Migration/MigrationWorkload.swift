@@ -24,7 +24,8 @@ final class MigrationWorkload: Workload, @unchecked Sendable {
     init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ monitor: ClusterMonitor, reclaims: Bool)
     {
         self.reclaims = reclaims
-        (self.time, self.monitor) = (time, monitor)
+        self.time = time
+        self.monitor = monitor
         clocks = SimulatedClocks(time)
         operatorClient = OperatorClient(nodes: nodes)
     }

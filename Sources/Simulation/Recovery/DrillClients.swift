@@ -41,7 +41,9 @@ final class DrillClients: @unchecked Sendable {
         _ time: SimulatedTime, _ settings: Scenario.ClientSettings, name: String = "drill",
         gateways: @escaping () -> [ObjectService]
     ) {
-        (self.time, self.settings, self.gateways) = (time, settings, gateways)
+        self.time = time
+        self.settings = settings
+        self.gateways = gateways
         buckets = (0..<6).map { "\(name)-\($0)" }
         clocks = SimulatedClocks(time)
     }

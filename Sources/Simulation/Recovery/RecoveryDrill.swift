@@ -76,7 +76,8 @@ final class RecoveryDrill {
     // MARK: Procedures
 
     private func replaceWithCopies() throws {
-        let (copies, copiedAt) = (try copy(old), time.now)
+        let copies = try copy(old)
+        let copiedAt = time.now
         try runFor(5_000...30_000)
         try lose(old, keepingWritesBefore: copiedAt)
         for (node, copy) in zip(old, copies) {
@@ -87,7 +88,8 @@ final class RecoveryDrill {
     }
 
     private func outvoteSurvivor() throws {
-        let (survivor, others) = (old[0], Array(old[1...]))
+        let survivor = old[0]
+        let others = Array(old[1...])
         let copies = try copy(others)
         try runFor(5_000...30_000)
         try lose(old, keepingWritesBefore: time.now - Self.replicationNanoseconds)

@@ -54,7 +54,8 @@ package struct RunShrinker {
     private mutating func fails(_ run: SimulationRun) throws -> Bool {
         attempts += 1
         guard let found = try perform(run) else { return false }
-        (smallest, failure) = (run, found)
+        smallest = run
+        failure = found
         return true
     }
 }

@@ -54,7 +54,8 @@ extension VersionClient {
             return
         }
         let new = draw(0...3) == 0 ? nil : anyRetention()
-        let (began, bypasses) = (now, draw(0...1) == 0)
+        let began = now
+        let bypasses = draw(0...1) == 0
         let extends =
             new?.mode == version.retention?.mode
             && new?.untilMs ?? 0 >= version.retention?.untilMs ?? 0
@@ -78,7 +79,8 @@ extension VersionClient {
         mayBeRefused: Bool = false, to effect: (inout KeyVersions.Version) -> Void,
         request: (ObjectAddress) async throws -> ObjectInfo
     ) async -> Bool {
-        let (began, id) = (now, isNamed ? version.id : nil)
+        let began = now
+        let id = isNamed ? version.id : nil
         do {
             let info = try await request(try address(key, id))
             advance(key)

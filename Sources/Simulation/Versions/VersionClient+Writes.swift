@@ -120,7 +120,8 @@ extension VersionClient {
         let targets = Array(
             keys[key].live.shuffled(using: &workload.time.random).prefix(draw(1...3)))
         guard !targets.isEmpty else { return }
-        let (began, bypasses) = (now, draw(0...2) == 0)
+        let began = now
+        let bypasses = draw(0...2) == 0
         do {
             let name = try address(key).key
             let entries = targets.map {

@@ -34,7 +34,8 @@ final class VersionClient: @unchecked Sendable {
     var usedIDs: Set<VersionID> = []
 
     init(_ kind: Kind, _ workload: VersionWorkload) {
-        (self.kind, self.workload) = (kind, workload)
+        self.kind = kind
+        self.workload = workload
         versioning = [kind.hasLock ? .enabled : .unversioned]
     }
 

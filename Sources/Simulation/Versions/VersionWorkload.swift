@@ -45,7 +45,9 @@ final class VersionWorkload: Workload, @unchecked Sendable {
     var counts: [String: Int] = [:]
 
     init(_ time: SimulatedTime, _ nodes: [SimulatedNode], _ monitor: ClusterMonitor, sizes: [Int]) {
-        (self.time, self.monitor, self.sizes) = (time, monitor, sizes)
+        self.time = time
+        self.monitor = monitor
+        self.sizes = sizes
         clocks = SimulatedClocks(time)
         operatorClient = OperatorClient(nodes: nodes)
     }

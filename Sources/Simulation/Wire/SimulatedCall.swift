@@ -48,7 +48,9 @@ final class SimulatedCall: @unchecked Sendable {
     private var caller: CheckedContinuation<WireError?, Never>?
 
     init(_ id: UInt64, _ plan: Plan, _ ledger: WireLedger) {
-        (self.id, self.plan, self.ledger) = (id, plan, ledger)
+        self.id = id
+        self.plan = plan
+        self.ledger = ledger
     }
 
     /// The payload of both the request and the response.

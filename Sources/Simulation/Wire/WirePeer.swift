@@ -43,7 +43,10 @@ final class WirePeer: @unchecked Sendable {
     ) {
         identity = PeerIdentity(node: NodeID(high: 1, low: number), role: .coordinator)
         name = Self.name(identity.node)
-        (self.time, self.network, self.ledger, self.settings) = (time, network, ledger, settings)
+        self.time = time
+        self.network = network
+        self.ledger = ledger
+        self.settings = settings
     }
 
     private static func name(_ node: NodeID) -> String { "peer-\(node.low)" }

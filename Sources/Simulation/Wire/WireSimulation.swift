@@ -41,7 +41,8 @@ package final class WireSimulation: ComponentSimulation, @unchecked Sendable {
         let isCalm = Int.random(in: 0..<4, using: &time.random) == 0
         let settings = Self.settings(using: &time.random)
         let ledger = WireLedger(isCalm: isCalm, mayBeFull: settings.streamsMax <= Self.callersMax)
-        (self.ledger, self.settings) = (ledger, settings)
+        self.ledger = ledger
+        self.settings = settings
         peers = (1...Self.peerCount).map { [time, network] in
             WirePeer($0, time, network, ledger, settings)
         }

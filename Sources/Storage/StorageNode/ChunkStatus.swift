@@ -19,7 +19,8 @@ struct ChunkStatus {
         case .overloaded: (status, detail) = (.stopping, "too many requests are queued")
         case .closed: (status, detail) = (.stopping, "the store is closed")
         case .diskFailed(let text), .unusable(let text):
-            (status, detail) = (.diskFailed, text)
+            status = .diskFailed
+            detail = text
         }
     }
 }

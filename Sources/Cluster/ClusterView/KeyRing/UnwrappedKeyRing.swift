@@ -40,7 +40,9 @@ struct UnwrappedKeyRing: Sendable {
         else { return nil }
         self.ringKey = ringKey
         keys = stride(from: 0, to: plain.count, by: size).map { Array(plain[$0..<$0 + size]) }
-        (slots, activeKey, nextKey) = (ring.slots, ring.activeKey, ring.nextKey)
+        slots = ring.slots
+        activeKey = ring.activeKey
+        nextKey = ring.nextKey
         guard keys.map(KeyID.of) == ring.keyIds,
             [activeKey, nextKey].allSatisfy({ $0 == 0 || ring.keyIds.contains($0) })
         else { return nil }
@@ -92,7 +94,8 @@ struct UnwrappedKeyRing: Sendable {
 
     /// Replaces the ring key, which the holders of the other values know.
     mutating func removeSlots(except value: SlotValue, random: Randomness) {
-        (ringKey, slots) = (random.bytes(BlockCipher.keyBytes), [])
+        ringKey = random.bytes(BlockCipher.keyBytes)
+        slots = []
         addSlot(for: value, random: random)
     }
 

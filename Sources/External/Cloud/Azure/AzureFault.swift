@@ -34,7 +34,8 @@ enum AzureFault {
 
     static func error(_ reply: OutboundResponse, service: String, permission: String) -> CloudError
     {
-        let (code, detail) = (fault(reply).code, detail(reply))
+        let code = fault(reply).code
+        let detail = detail(reply)
         switch reply.status {
         case 401: return .credentialsRefused(service, detail: detail)
         case 403: return .denied(permission: permission, detail: detail)

@@ -110,7 +110,8 @@ extension GCPClient {
     }
 
     func pruneVersions(name: String, _ deadline: CloudDeadline) async throws(CloudError) {
-        let (endpoint, secret) = (shell.endpoints.gcpSecrets, GCPSecrets.secret(of: name))
+        let endpoint = shell.endpoints.gcpSecrets
+        let secret = GCPSecrets.secret(of: name)
         let (reply, _) = try await authorized(
             GCPSecrets.list(endpoint, secret: secret),
             permission: "secretmanager.versions.list on \(secret)", deadline)

@@ -44,7 +44,8 @@ package enum BackupLocation: Equatable, Sendable, CustomStringConvertible {
             self = try Self.azure(parts, text)
             return
         }
-        let (bucket, prefix) = (parts.first ?? "", parts.dropFirst().joined(separator: "/"))
+        let bucket = parts.first ?? ""
+        let prefix = parts.dropFirst().joined(separator: "/")
         let isValid =
             scheme == "s3"
             ? BucketName.isValid(bucket) : Self.isName(bucket, length: 3...222, punctuation: "-_.")

@@ -43,7 +43,8 @@ struct BucketFill {
     /// - Parameter stored: How many rows an earlier run has sent.
     /// - Returns: The number of all rows.
     mutating func run(_ rows: ExportedRows, skipping stored: UInt64) async throws -> UInt64 {
-        var (batch, count) = (Batch(), UInt64(0))
+        var batch = Batch()
+        var count = UInt64(0)
         while let row = try rows.next() {
             count += 1
             if case .version = row.kind { totals.versions += 1 }

@@ -26,7 +26,9 @@ package struct RestoreRun {
         _ plan: RestorePlan, from source: RestoreSource, through transport: any RestoreTransport,
         requestsMax: Int, bytesPerSecond: Int?, allowsDamage: Bool
     ) async throws {
-        (self.plan, self.source, self.allowsDamage) = (plan, source, allowsDamage)
+        self.plan = plan
+        self.source = source
+        self.allowsDamage = allowsDamage
         system = try await source.snapshot(of: .system) { try SystemExport(path: $0) }
         client = RestoreSession(transport)
         pace = ChunkTransfer.Pace(requestsMax: requestsMax, bytesPerSecond: bytesPerSecond)
@@ -92,7 +94,8 @@ package struct RestoreRun {
         let secretEncryptionKeys = try source.reader.secretEncryptionKeys()
         let keys = AccessKeys(root: nil) { secretEncryptionKeys }
         var batch = ProtoRestoredRecords.with { $0.first = UInt64(start) }
-        var (bytes, progress) = (0, source.output.init())
+        var bytes = 0
+        var progress = source.output.init()
         for (index, var record) in records.enumerated() {
             record.replaceSecret { encrypted, context in
                 if let secret = keys.decrypt(encrypted, context: context) {
@@ -122,7 +125,8 @@ package struct RestoreRun {
                     || index + 1 == records.count
             else { continue }
             try await client.change(.append(batch), of: source.id)
-            (batch, bytes) = (.with { $0.first = UInt64(index + 1) }, 0)
+            batch = .with { $0.first = UInt64(index + 1) }
+            bytes = 0
             progress.show("restoring users, keys and names: \(index + 1) of \(records.count)")
         }
     }

@@ -16,8 +16,10 @@ package struct RestoreSource: Sendable {
     package init(
         reader: BackupReader, ring: KeyRing, workDirectory: String, output: any RestoreProgress.Type
     ) {
-        (self.reader, self.ring) = (reader, ring)
-        (self.workDirectory, self.output) = (workDirectory, output)
+        self.reader = reader
+        self.ring = ring
+        self.workDirectory = workDirectory
+        self.output = output
     }
 
     package var id: String { "\(reader.manifest.id)" }

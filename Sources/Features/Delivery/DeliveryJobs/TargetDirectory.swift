@@ -42,7 +42,8 @@ package final class TargetDirectory: Sendable {
 
     /// At least as new as the change feed. It queries the catalogue only after a change.
     package func all() async throws -> [ProtoTarget] {
-        let (state, known) = (follower.state, copy.withLock { $0 })
+        let state = follower.state
+        let known = copy.withLock { $0 }
         if (known.timeline, known.revision) == (state.timeline, state.targetsRevision) {
             return known.targets
         }

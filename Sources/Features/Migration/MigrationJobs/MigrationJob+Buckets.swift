@@ -65,7 +65,9 @@ extension MigrationJob {
         if existing?.id == claimed { return claimed }
         if let existing { try MigrationPreflight.check(existing, belongsTo: migration.account) }
         // The earlier id never got the name, or its bucket was deleted before the import began.
-        if row.id != 0 { try await ImportCleanup(objects).endImport(claimed, migration: migration.id) }
+        if row.id != 0 {
+            try await ImportCleanup(objects).endImport(claimed, migration: migration.id)
+        }
         let id = if let existing { existing.id } else { await objects.newBucketID() }
         journal.update { ($0[name].id, $0[name].stage) = (id.rawValue, .planned) }
         try await journal.save { $0.settings.bucket = name }
@@ -82,18 +84,21 @@ extension MigrationJob {
         // The range does not know the lease, so confirm it before and after.
         try await journal.save()
         if current != 0 {
-            try await ImportCleanup(objects).endImport(id, migration: current, outcome: .interrupted)
+            try await ImportCleanup(objects).endImport(
+                id, migration: current, outcome: .interrupted)
         }
         var resumes = false
         if let existing { resumes = try await takeUp(existing, settings, source) }
         do {
-            try await ImportService(objects).beginImport(id, migration: migration.id, resumes: resumes)
+            try await ImportService(objects).beginImport(
+                id, migration: migration.id, resumes: resumes)
         } catch .bucketNotEmpty {
             throw MigrationPreflight.holdsData(name)
         }
         let now = try await context.catalogue.state().migration
         guard now.id == migration.id, now.isCopying else {
-            try await ImportCleanup(objects).endImport(id, migration: migration.id, outcome: .interrupted)
+            try await ImportCleanup(objects).endImport(
+                id, migration: migration.id, outcome: .interrupted)
             throw MigrationFault(.cluster, "the migration has ended")
         }
         return true
@@ -107,7 +112,9 @@ extension MigrationJob {
     ) async throws -> Bool {
         let earlier = try await EarlierMigration(of: bucket, source, context)
         guard bucket.migration != .none else { return false }
-        if !earlier.resumes { try await ImportCleanup(objects).endImport(bucket.id, migration: migration.id) }
+        if !earlier.resumes {
+            try await ImportCleanup(objects).endImport(bucket.id, migration: migration.id)
+        }
         try await context.sources.remember(
             hidden: earlier.hiddenNames, in: bucket, migration: migration.id)
         var record = try await context.catalogue.settings(of: bucket.name)
@@ -192,7 +199,8 @@ extension MigrationJob {
 
     /// Refuses a source that has been replaced, and keeps gateways from reading through to it.
     func checkIdentity(of name: String, _ source: SourceBuckets) async throws {
-        let (row, created) = (journal.ledger[name], try await source.creationTime(of: name))
+        let row = journal.ledger[name]
+        let created = try await source.creationTime(of: name)
         let wasReplaced = try await context.sources.migration().detachedBuckets.contains(row.id)
         var isReplaced = wasReplaced && created == 0
         if created != 0, created != row.sourceCreatedMs {
@@ -227,7 +235,8 @@ extension MigrationJob {
             if migration.phase != .cancelling, isMarked {
                 outcome = row.failures == 0 && row.problem.isEmpty ? .complete : .unknown
             }
-            try await ImportCleanup(objects).endImport(id, migration: migration.id, outcome: outcome)
+            try await ImportCleanup(objects).endImport(
+                id, migration: migration.id, outcome: outcome)
         }
         if isMarked { try await mark(id, .ended, origin(of: name, applied: applied)) }
         journal.update { $0[name].stage = .closed }

@@ -173,7 +173,8 @@ extension MigrationJob {
         do throws(SourceError) {
             listed = Set(try await source.list().keys)
         } catch {
-            let (fault, remaining) = (MigrationFault(error), journal.ledger.remaining)
+            let fault = MigrationFault(error)
+            let remaining = journal.ledger.remaining
             guard fault.kind == .permanent, !remaining.isEmpty else { throw fault }
             for name in remaining { fail(name, fault) }
             return
@@ -198,7 +199,8 @@ extension MigrationJob {
         try await context.clocks.sleep(for: Self.countDelay)
         for name in journal.ledger.names(where: { $0.stage == .open }) {
             let source = store.bucket(name)
-            var (request, total) = (SourceListRequest(), ProtoMigrationSize())
+            var request = SourceListRequest()
+            var total = ProtoMigrationSize()
             // The pass reports a listing that fails, and cancels this task when it ends.
             while !journal.ledger[name].hasTotal, let page = try? await source.list(request) {
                 total.versions += UInt64(page.versions.count)

@@ -23,8 +23,10 @@ package final class VolumeStore: SourceStore {
         _ layout: VolumeLayout, staticKey: [UInt8]?, rootCredentials: String? = nil,
         checksETags: Bool = true
     ) {
-        (self.checksETags, self.rootCredentials) = (checksETags, rootCredentials)
-        (self.layout, self.staticKey) = (layout, StaticKey(bytes: staticKey))
+        self.checksETags = checksETags
+        self.rootCredentials = rootCredentials
+        self.layout = layout
+        self.staticKey = StaticKey(bytes: staticKey)
     }
 
     package var url: String { "minio-volume://\(layout.deploymentID)" }
@@ -217,7 +219,8 @@ package final class VolumeStore: SourceStore {
     private func bucketNames() throws -> Set<String> {
         var names: Set<String> = []
         for set in layout.sets {
-            var (witnesses, reason) = (0, "")
+            var witnesses = 0
+            var reason = ""
             for drive in set.drives {
                 do {
                     try drive.open().forEachEntry { name, type in
@@ -239,7 +242,8 @@ package final class VolumeStore: SourceStore {
     /// By the rule for versions: in doubt, the bucket exists.
     private func hasDirectory(_ name: String) throws -> Bool {
         try layout.sets.contains { set in
-            var (present, absent) = (0, 0)
+            var present = 0
+            var absent = 0
             for drive in set.drives {
                 switch try VolumeFault.catching({ try drive.open().child(Array(name.utf8)) }) {
                 case .success(.some): present += 1

@@ -97,7 +97,9 @@ extension EntitySpec {
 
     /// The IAM API's checks, apart from references, which depend on the cluster.
     private func checkAlone() throws(S3Error) {
-        var (alone, directory, now) = (self, IAMDirectory(), WallTime(milliseconds: 0))
+        var alone = self
+        var directory = IAMDirectory()
+        var now = WallTime(milliseconds: 0)
         (alone.policies, alone.groups, alone.settings.mappings) = (nil, nil, nil)
         var entity = newEntity(now: now)
         if kind == .provider, account != UserName.builtIn {
@@ -115,7 +117,8 @@ extension EntitySpec {
         settings.jwksUrl = try entry["jwks_url"]?.text()
         settings.mappings = try entry["mappings"]?.items().map { field throws(Problem) in
             try field.expect(["claim", "value", "policies", "groups"])
-            let (policies, groups) = (try field["policies"]?.names(), try field["groups"]?.names())
+            let policies = try field["policies"]?.names()
+            let groups = try field["groups"]?.names()
             guard policies?.isEmpty == false || groups?.isEmpty == false else {
                 throw field.problem("grants nothing", "add policies or groups")
             }

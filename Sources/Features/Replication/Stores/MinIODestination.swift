@@ -110,9 +110,11 @@ enum MinIOVersion {
     ///
     /// - Parameter older: The times of the key's older versions in milliseconds, newest first.
     static func time(_ milliseconds: Int64, after older: [Int64]) -> String {
-        var (latest, steps) = (milliseconds, 0)
+        var latest = milliseconds
+        var steps = 0
         for (index, time) in older.enumerated() where time >= latest {
-            (latest, steps) = (time, index + 1)
+            latest = time
+            steps = index + 1
         }
         let fraction = String(1_000_000 + max(0, latest) % 1000 * 1000 + Int64(min(steps, 999)))
         return

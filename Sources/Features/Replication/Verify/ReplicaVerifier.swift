@@ -21,7 +21,10 @@ struct ReplicaVerifier: Sendable {
         var spec = source.consumer.spec
         spec.rules = try await source.rules().enabled
         guard !spec.rules.isEmpty else { throw ReplicationError.failed("no rule is enabled") }
-        (self.source, self.bucket, self.store, self.spec) = (source, bucket, store, spec)
+        self.source = source
+        self.bucket = bucket
+        self.store = store
+        self.spec = spec
     }
 
     func step(_ request: ReplicaVerifyRequest) async throws -> ReplicaVerifyPage {

@@ -60,7 +60,8 @@ struct VersionComparison: Sendable {
         guard let id = VersionID(anyText: read.versionId), read.offset >= 0 else {
             throw ReplicationError.failed("the request's read is invalid")
         }
-        var (page, rest) = (ReplicaVerifyPage(), read)
+        var page = ReplicaVerifyPage()
+        var rest = read
         guard let version = try await source.version(id, of: key, for: ProtoChangeRecord()),
             let content = version.content
         else { return page }
@@ -123,7 +124,8 @@ struct VersionComparison: Sendable {
         if bucket.connection.settings.sendsTags, try await bucket.tags(of: id, key: key) != ours {
             findings.append((.tags, "the tags differ"))
         }
-        let (head, now) = (item.head, SystemClocks().wall)
+        let head = item.head
+        let now = SystemClocks().wall
         let isHeld = locks.isEnabled ? try await bucket.isHeld(id, key: key) : false
         if isHeld != (head.legalHold == .on) {
             findings.append((.legalHold, "the legal hold is on only \(isHeld ? "there" : "here")"))

@@ -49,7 +49,8 @@ final class IAMReplica: Sendable {
 
     /// A task of its own, so that a client that disconnects does not fail the others.
     private func fetch(_ state: inout State) -> Task<S3Error?, Never> {
-        let (base, watched) = (state.directory, state.watched)
+        let base = state.directory
+        let watched = state.watched
         let task = state.fetch ?? Task { await self.catchUp(from: base, to: watched) }
         state.fetch = task
         return task

@@ -30,7 +30,9 @@ package final class ExportedRows {
         _ connection: SQLiteConnection, _ bucket: UInt64, destination: UInt64, withUploads: Bool,
         withChanges: Bool
     ) throws {
-        (self.connection, self.bucket, self.destination) = (connection, bucket, destination)
+        self.connection = connection
+        self.bucket = bucket
+        self.destination = destination
         versions = try connection.prepare(
             """
             SELECT version, 0, size, modified, etag, kind, body_row, head, body, key

@@ -7,7 +7,8 @@ import SQLite
 /// need not come in the order of a key's history, and none enters the change log.
 extension RangeChange {
     func restore(_ command: ProtoRestoreBucket) throws(SQLiteError) -> RangeResult {
-        let (bucket, table) = (command.bucket, RestoreTable(connection: connection))
+        let bucket = command.bucket
+        let table = RestoreTable(connection: connection)
         let stored = try table.state(of: bucket)
         if stored == nil, try hasContent(bucket) { return RangeResult(.bucketNotEmpty) }
         var state = stored ?? ProtoRestoreState()
@@ -184,7 +185,9 @@ extension RangeChange {
             FROM uploads WHERE bucket = ?1 ORDER BY key, upload LIMIT 1
             """)
         guard try row.bind(1, RangeSchema.column(bucket)).step() else { return false }
-        let (key, upload, part) = (row.data(0), row.data(1), row.integer(2))
+        let key = row.data(0)
+        let upload = row.data(1)
+        let part = row.integer(2)
         row.reset()
         guard part > 0 else {
             return try abort(.with { ($0.bucket, $0.key, $0.upload) = (bucket, key, upload) })

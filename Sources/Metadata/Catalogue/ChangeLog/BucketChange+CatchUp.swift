@@ -44,8 +44,10 @@ extension BucketChange {
     func logDeletion(
         of version: StoredVersion, isFromPeer: Bool, in tables: ReplicationTables
     ) throws(SQLiteError) {
-        let (state, tags) = (version.state.replication, try table.tags(of: version).tags)
-        let (queues, former) = (try consumers.filter(\.isReplication), try formerSpecs)
+        let state = version.state.replication
+        let tags = try table.tags(of: version).tags
+        let queues = try consumers.filter(\.isReplication)
+        let former = try formerSpecs
         var deleted = ProtoDeletedVersion()
         (deleted.key, deleted.version, deleted.etag) = (version.key, version.id, version.etag)
         (deleted.size, deleted.modifiedMs) = (UInt64(clamping: version.size), version.modifiedMs)

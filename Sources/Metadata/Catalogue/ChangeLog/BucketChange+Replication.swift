@@ -189,7 +189,8 @@ extension ChangeQueues {
     }
 
     func scanAfterOverflow(_ queue: ConsumerQueue, at key: Data) {
-        let (hasScan, scan) = (queue.state.progress.hasScan, queue.state.progress.scan)
+        let hasScan = queue.state.progress.hasScan
+        let scan = queue.state.progress.scan
         let isAhead = !scan.isPastVersions && scan.key.lexicographicallyPrecedes(key)
         let isCovered = hasScan && (scan.repeats || isAhead)
         if !isCovered { requestScan(of: queue) } else if !scan.isOverflow { raiseRevision(queue) }

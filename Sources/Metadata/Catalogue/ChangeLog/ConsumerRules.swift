@@ -49,7 +49,8 @@ extension ProtoDestinationState {
 
     /// - Parameter restored: The values that a resync may not force on the destination.
     mutating func noteResync(restored: UInt32) {
-        (deliveredEdits, restoredEdits) = (acknowledgedEdits & restored, restored)
+        deliveredEdits = acknowledgedEdits & restored
+        restoredEdits = restored
     }
 }
 

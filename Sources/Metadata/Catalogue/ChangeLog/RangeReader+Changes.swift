@@ -44,7 +44,8 @@ extension RangeReader {
         while try rows.step() {
             list.isTruncated = bytes >= Self.pageBytesMax
             if list.isTruncated { return }
-            let (state, spec) = (rows.bytes(0), rows.bytes(1))
+            let state = rows.bytes(0)
+            let spec = rows.bytes(1)
             bytes += state.count + spec.count
             var consumer = try decode(ProtoConsumer.self, state)
             consumer.spec = try decode(ProtoConsumerSpec.self, spec)
@@ -74,7 +75,8 @@ extension RangeReader {
         let page = try changeLog.records(
             of: query.readsFailed ? -queue : queue, after: query.after,
             limit: Self.limit(query.limit), bytesMax: UInt64(Self.pageBytesMax))
-        var (records, response) = (ProtoWriter(), ProtoWriter())
+        var records = ProtoWriter()
+        var response = ProtoWriter()
         for row in page.rows { records.message(1, row.stored) }
         records.number(2, page.isTruncated ? 1 : 0)
         response.message(55, records.bytes)
@@ -96,7 +98,8 @@ extension RangeReader {
 
     func item(_ query: ProtoGetReplicationItem) throws(SQLiteError) -> [UInt8] {
         guard try queue(at: query.consumer) != nil else { return Self.failure(.noSuchConsumer) }
-        let (table, bucket) = (VersionTable(connection: connection), query.consumer.bucket)
+        let table = VersionTable(connection: connection)
+        let bucket = query.consumer.bucket
         guard let version = try table.find(bucket, query.key, version: query.version) else {
             return Self.failure(.noSuchVersion)
         }

@@ -90,7 +90,10 @@ extension ProtoBodyAddress {
     ) {
         self.init()
         self.version = version
-        (self.bucket, self.key, self.upload, self.part) = (bucket, key, upload, part)
+        self.bucket = bucket
+        self.key = key
+        self.upload = upload
+        self.part = part
     }
 
     /// Checks that the stored body still contains `witness`, a chunk's id or an inline body's

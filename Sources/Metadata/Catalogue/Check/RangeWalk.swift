@@ -85,7 +85,8 @@ struct RangeWalk {
 
     /// The cursor, or the beginning of the scope if that comes later.
     private func withinScope(_ cursor: ProtoWalkCursor) -> ProtoWalkCursor {
-        let (from, scope) = (cursor.address, query.scope)
+        let from = cursor.address
+        let scope = query.scope
         let isBefore =
             from.bucket == scope.bucket
             ? from.key.lexicographicallyPrecedes(scope.prefix) : from.bucket < scope.bucket

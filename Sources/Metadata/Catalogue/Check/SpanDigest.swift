@@ -89,7 +89,8 @@ struct SpanDigest {
         for (slot, value) in before.enumerated() { rows.bind(Int32(slot + 1), value) }
         var result = ProtoSpanDigest()
         var content: [UInt8] = []
-        let (columns, rowsMax) = (0..<rows.columnCount, Self.rowsMax * factor)
+        let columns = 0..<rows.columnCount
+        let rowsMax = Self.rowsMax * factor
         while try rows.step() {
             for column in columns { rows.appendCanonical(column, to: &content) }
             result.rows += 1

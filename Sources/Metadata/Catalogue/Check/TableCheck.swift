@@ -67,7 +67,8 @@ struct TableCheck {
     private func select(
         _ columns: String, from table: String, by key: [String], after last: [ProtoKeyColumn]
     ) throws -> SQLiteStatement {
-        let (names, slots) = (key.joined(separator: ", "), last.map { _ in "?" })
+        let names = key.joined(separator: ", ")
+        let slots = last.map { _ in "?" }
         let rows = try connection.prepare(
             """
             SELECT \(columns), \(names) FROM \(SpanDigest.quoted(table))

@@ -7,7 +7,8 @@ import SQLite
 /// so object lock, quotas and conditions on the head do not apply.
 extension RangeChange {
     func swapChunk(_ command: ProtoSwapChunk) throws(SQLiteError) -> RangeResult {
-        let (address, position) = (command.address, Int(command.position))
+        let address = command.address
+        let position = Int(command.position)
         guard let (row, stored) = try findBody(address), position < stored.chunked.chunks.count
         else { return RangeResult(.preconditionFailed, "the version was deleted or replaced") }
         var chunk = stored.chunked.chunks[position]
@@ -57,7 +58,8 @@ extension RangeChange {
         else { return nil }
         let body = try table.body(of: version)
         guard version.kind == .multipart else { return (.version(version), body) }
-        let (upload, number) = (body.multipart.upload, Int64(address.part))
+        let upload = body.multipart.upload
+        let number = Int64(address.part)
         let row = try connection.statement(
             "SELECT body FROM parts WHERE upload = ?1 AND number = ?2")
         row.bind(1, upload).bind(2, number)

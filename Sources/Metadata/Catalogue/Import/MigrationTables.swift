@@ -57,7 +57,8 @@ struct MigrationTables {
             "SELECT name, value FROM migration_buckets WHERE name > ?1 ORDER BY name")
         rows.bind(1, name)
         defer { rows.reset() }
-        var (list, bytes) = (ProtoMigrationBucketList(), 0)
+        var list = ProtoMigrationBucketList()
+        var bytes = 0
         while try rows.step() {
             list.isTruncated = bytes >= MigrationRecordLimits.recordBytesMax
             if list.isTruncated { break }

@@ -23,9 +23,8 @@ extension RangeChange {
             return RangeResult(.invalidBucketState, "the bucket has a replication configuration")
         }
         try imports.create()
-        let (past, needsAdoption) = (
-            usage.settings.pastMigration, !usage.settings.hasCompleteChangeRecord
-        )
+        let past = usage.settings.pastMigration
+        let needsAdoption = !usage.settings.hasCompleteChangeRecord
         usage.settings.clearPastMigration()
         if resumes, needsAdoption {
             usage.settings.pastMigration.needsAdoption = true

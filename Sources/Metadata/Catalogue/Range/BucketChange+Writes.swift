@@ -117,7 +117,8 @@ extension ProtoObjectHead {
     /// Adds what apply decides to the head of a command. It depends only on the command and its
     /// remembered result, so a repeated command gets the same head.
     mutating func complete(with result: ProtoRangeResult, tags: ProtoTagSet) {
-        (version, nullSequence) = (result.version, result.nullSequence)
+        version = result.version
+        nullSequence = result.nullSequence
         tagCount = UInt32(tags.tags.count)
         if result.hasDefaultRetention { retention = result.defaultRetention }
         // Clients may send "OFF" to any bucket.

@@ -63,6 +63,9 @@ package struct RepairCandidate: Sendable {
         _ name: ObjectName, head: ProtoObjectHead, body: ProtoBody,
         from source: RepairFinding.Source
     ) {
-        (self.name, self.head, self.body, self.source) = (name, head, body, source)
+        self.name = name
+        self.head = head
+        self.body = body
+        self.source = source
     }
 }

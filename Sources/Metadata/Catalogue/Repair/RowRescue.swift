@@ -69,7 +69,8 @@ struct RowRescue {
             if isInGap || last.map({ name < $0 }) == true, gaps.count < Self.gapsMax {
                 gaps.append(Gap(after: last, before: name))
             }
-            (last, isInGap) = (name, false)
+            last = name
+            isInGap = false
         }
         if isInGap { gaps.append(Gap(after: last)) }
     }

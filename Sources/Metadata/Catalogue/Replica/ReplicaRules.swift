@@ -56,7 +56,8 @@ struct ReplicaMerge {
         _ command: ProtoStoreReplica, into head: ProtoObjectHead, tags: ProtoTagSet,
         at clocks: CommandClocks
     ) {
-        (self.head, self.tags) = (head, tags)
+        self.head = head
+        self.tags = tags
         let new = command.version.head
         mergeTags(command.version.tags, time: new.replication.tagsMs)
         mergeHold(new.legalHold, time: new.replication.legalHoldMs)
@@ -71,7 +72,8 @@ struct ReplicaMerge {
     }
 
     private mutating func mergeTags(_ new: ProtoTagSet, time: Int64) {
-        let (stored, sent) = (encode(tags), encode(new))
+        let stored = encode(tags)
+        let sent = encode(new)
         let isGreater = stored.lexicographicallyPrecedes(sent)
         guard Self.wins(time, over: head.replication.tagsMs, inTie: isGreater) else { return }
         (tags, head.tagCount, head.replication.tagsMs) = (new, UInt32(new.tags.count), time)
@@ -89,7 +91,8 @@ struct ReplicaMerge {
         _ new: ProtoRetention, time: Int64, at clocks: CommandClocks, bypassing: Bool
     ) {
         guard time > 0 else { return }
-        let (old, storedTime) = (head.retention, head.replication.retentionMs)
+        let old = head.retention
+        let storedTime = head.replication.retentionMs
         func complianceEnd(_ retention: ProtoRetention) -> Int64 {
             LockRules.isInEffect(retention, at: clocks, bypassing: true) ? retention.untilMs : 0
         }

@@ -52,7 +52,8 @@ extension SystemChange {
 
     /// The owner stays the same.
     func replaceAccessKey(_ command: ProtoCreateAccessKey) throws(SQLiteError) -> [UInt8] {
-        var (key, expected) = (command.key, command.replaces)
+        var key = command.key
+        var expected = command.replaces
         guard let old = try accessKey(key.id) else { return result(.noSuchAccessKey) }
         expected.lastUsedMs = old.lastUsedMs
         guard old == expected else { return result(.preconditionFailed, "the key has changed") }

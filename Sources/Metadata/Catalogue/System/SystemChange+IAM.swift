@@ -82,7 +82,8 @@ extension SystemChange {
             for statement in IAMTable.schema { try connection.execute(statement) }
         }
         let table = IAMTable(connection: connection)
-        let (old, new) = (try table.row(id)?.bytes, Self.countedBytes(value))
+        let old = try table.row(id)?.bytes
+        let new = Self.countedBytes(value)
         let revision = nextRevision()
         try connection.statement("INSERT OR REPLACE INTO iam VALUES (?1, ?2, ?3, ?4, ?5)")
             .bind(1, revision).bind(2, id).bind(3, account).bind(4, new).bind(5, value).run()

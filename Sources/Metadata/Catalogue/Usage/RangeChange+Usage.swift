@@ -37,7 +37,8 @@ extension RangeChange {
 
     func raiseFeatureVersion(_ command: ProtoRaiseFeatureVersion) throws(SQLiteError) -> RangeResult
     {
-        let (hadUsage, former) = (usageTable != nil, writer.featureVersion)
+        let hadUsage = usageTable != nil
+        let former = writer.featureVersion
         try writer.raiseFeatureVersion(to: command.version, adding: RangeSchema.additions)
         if former < FeatureVersion.integrity, writer.featureVersion >= FeatureVersion.integrity {
             try queueConversionOfSmallChunks()

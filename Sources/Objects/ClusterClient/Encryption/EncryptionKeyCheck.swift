@@ -136,7 +136,8 @@ package final class EncryptionKeyCheck: Sendable {
     }
 
     private func update(_ change: (inout State) -> Void) {
-        let (before, keyBefore) = (problem, ring.current)
+        let before = problem
+        let keyBefore = ring.current
         state.withLock { state in
             change(&state)
             state.result = Self.result(of: state)

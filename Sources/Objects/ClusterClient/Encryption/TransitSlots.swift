@@ -78,7 +78,8 @@ actor TransitSlots {
     /// - Returns: A failure that would keep this gateway from starting. Older slots are allowed to
     ///   fail.
     private func decryptSlots() async -> VaultError? {
-        let (access, ring) = (check.access, check.loaded.view.ring)
+        let access = check.access
+        let ring = check.loaded.view.ring
         let first = access.firstSlot(in: ring)
         var firstFailure: VaultError?
         var otherFailure: VaultError?

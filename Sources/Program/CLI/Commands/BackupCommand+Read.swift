@@ -54,11 +54,14 @@ extension BackupCommand {
                     case .unreadable(let error): throw error
                     case .complete(let backup):
                         let manifest = backup.manifest
-                        (cluster, clusterName) = (manifest.cluster, manifest.clusterName)
+                        cluster = manifest.cluster
+                        clusterName = manifest.clusterName
                         createdMilliseconds = manifest.createdMilliseconds
-                        (isScheduled, bytes) = (manifest.isScheduled, manifest.bytes)
+                        isScheduled = manifest.isScheduled
+                        bytes = manifest.bytes
                         if let data = manifest.data {
-                            (dataBytes, omittedChunks) = (data.bytes, backup.omittedCount)
+                            dataBytes = data.bytes
+                            omittedChunks = backup.omittedCount
                         }
                         _ = try await backup.opened(s3: s3)
                     }

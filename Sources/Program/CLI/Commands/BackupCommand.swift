@@ -303,7 +303,8 @@ struct BackupCommand: AsyncParsableCommand {
         /// The files go before the record, so a denial must be known first. A gateway without this
         /// route has listed the backups only for the root key.
         private func requireRight(_ client: SignedClient) async throws {
-            let (route, action) = (adminAPI.permissions.show, AdminAction.deleteBackup.name)
+            let route = adminAPI.permissions.show
+            let action = AdminAction.deleteBackup.name
             let response = try await client.send(route)
             if response.status == 405 { return }
             try AdminBackupSource.check(response, of: client)

@@ -30,7 +30,8 @@ struct BackupKeyOptions: ParsableArguments {
         fromGateway: () async -> ProtoKeyRing?
     ) async throws -> (reader: BackupReader, keys: [[UInt8]]) {
         var search = search
-        let (id, own) = (backup.manifest.keyID, Self.ring(of: backup.manifest))
+        let id = backup.manifest.keyID
+        let own = Self.ring(of: backup.manifest)
         var found = await search.key(id, in: [try readFile(), own])
         if found == nil {
             found = await search.key(id, in: try await backup.manifestsAtLocation().map(Self.ring))

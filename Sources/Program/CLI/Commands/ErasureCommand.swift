@@ -33,7 +33,9 @@ struct ErasureCommand: AsyncParsableCommand {
             func fetch() async throws -> ErasurePolicyReport {
                 try await client.call(adminAPI.erasure.show)
             }
-            var (report, respondedAt, printed) = (try await fetch(), ContinuousClock.now, "")
+            var report = try await fetch()
+            var respondedAt = ContinuousClock.now
+            var printed = ""
             var timeLeft = TimeLeft()
             while wait, !report.conversion.isComplete, report.conversion.state != .idle,
                 ContinuousClock.now < end

@@ -50,7 +50,8 @@ struct FsckRun {
 
     private mutating func census(_ start: FsckProgress) async throws {
         var waiting = Set(start.ranges.keys)
-        var (marks, changed) = ([UInt64](), ContinuousClock.now)
+        var marks = [UInt64]()
+        var changed = ContinuousClock.now
         while !waiting.isEmpty {
             try await Task.sleep(for: Self.pollPause)
             let progress: FsckProgress = try await request(adminAPI.fsck.show)
@@ -72,7 +73,8 @@ struct FsckRun {
             }
             show("census", result.objects + checked, of: result.objects + left, "objects")
             if marks != [any, UInt64(waiting.count)] {
-                (marks, changed) = ([any, UInt64(waiting.count)], .now)
+                marks = [any, UInt64(waiting.count)]
+                changed = .now
             }
             guard changed.duration(to: .now) < Self.censusStall else {
                 throw CommandFailure(
@@ -101,7 +103,9 @@ struct FsckRun {
     /// Waits for as long as the repairs and the comparison of catalogue replicas make progress.
     private mutating func repairs(request number: UInt64) async throws -> FsckProgress {
         let stall = result.unknownCopies > 0 ? Self.repairStallWithNodeDown : Self.repairStall
-        var (least, most, changed) = (UInt64.max, UInt64(0), ContinuousClock.now)
+        var least = UInt64.max
+        var most = UInt64(0)
+        var changed = ContinuousClock.now
         var comparedRows: UInt64?
         func isPending(_ comparison: FsckProgress.Comparison) -> Bool {
             comparison.request < number || comparison.isRepeated == true
@@ -123,7 +127,8 @@ struct FsckRun {
             if progress.comparedRows != comparedRows,
                 progress.comparisons.values.contains(where: isPending)
             {
-                (comparedRows, changed) = (progress.comparedRows, .now)
+                comparedRows = progress.comparedRows
+                changed = .now
             }
             if work == 0 || changed.duration(to: .now) >= stall { return progress }
             most = max(most, left)

@@ -15,7 +15,9 @@ struct ReplicationWait {
     {
         guard let target = first.replicationChange?.target else { return first }
         let end = ContinuousClock.now + timeout
-        var (settings, printed, respondedAt) = (first, [String](), ContinuousClock.now)
+        var settings = first
+        var printed = [String]()
+        var respondedAt = ContinuousClock.now
         while let change = settings.replicationChange {
             if ContinuousClock.now >= end { return settings }
             if change.lines != printed { for line in change.lines { printProgress(line) } }

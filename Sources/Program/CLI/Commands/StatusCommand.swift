@@ -138,7 +138,8 @@ enum StatusText {
             "disks \(max(0, count.disks)), machines \(max(0, count.machines)), "
                 + "zones \(max(0, count.zones))"
         }
-        let (overall, chunks) = (text(counts.overall), text(counts.chunks))
+        let overall = text(counts.overall)
+        let chunks = text(counts.chunks)
         let limit = overall == chunks ? "" : " (limited by the catalogue; chunks alone: \(chunks))"
         return "may fail: \(overall)\(limit)"
     }

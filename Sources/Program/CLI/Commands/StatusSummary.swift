@@ -29,7 +29,8 @@ struct StatusSummary {
         let causes: [HealthReport.Problem] = disks + others + all.filter { $0.text == hold.first }
         // The verdict must agree with the exit code, whatever another release's lines look like.
         problems = causes.isEmpty ? all : causes
-        (self.advice, failedDisks) = (advice, disks)
+        self.advice = advice
+        failedDisks = disks
     }
 
     var text: String {

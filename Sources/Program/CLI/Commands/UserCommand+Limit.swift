@@ -31,7 +31,8 @@ extension UserCommand {
         }
 
         func run() async throws {
-            let (client, change) = (try options.client(), try change())
+            let client = try options.client()
+            let change = try change()
             var user = try await client.call(adminAPI.limits.show[name])
             if change != AccountLimitsChange() {
                 user = try await client.call(

@@ -64,7 +64,8 @@ struct IAMClient {
     func list(
         _ name: String, by action: String, _ parameters: Parameters = [:]
     ) async throws -> [XMLElement] {
-        var (parameters, members) = (parameters, [XMLElement]())
+        var parameters = parameters
+        var members = [XMLElement]()
         for _ in 0..<Self.pagesMax {
             let page = try await call(action, parameters)
             members += page.child(name)?.children ?? []

@@ -115,7 +115,8 @@ struct IAMPolicyCommand: IAMKindCommand {
         @OptionGroup var options: IAMOptions
 
         func run() async throws {
-            let (document, client) = (try IAMCommand.read(file), try options.client())
+            let document = try IAMCommand.read(file)
+            let client = try options.client()
             // A mistake in the file must not cost an old version.
             do { _ = try Policy(Array(document.utf8), kind: .identity) } catch {
                 throw CommandFailure("\(file): \(error.message)")

@@ -101,7 +101,8 @@ struct IAMProviderCommand: IAMKindCommand {
             let settings = try flags.applied(to: old.settings ?? ProviderSettings())
             if settings != old.settings { try await put(settings, old.arn, client) }
             guard !flags.clientId.isEmpty else { return }
-            let (stored, wanted) = (Set(old.clientIds ?? []), Set(flags.clientId).subtracting([""]))
+            let stored = Set(old.clientIds ?? [])
+            let wanted = Set(flags.clientId).subtracting([""])
             for (action, ids) in [
                 ("AddClientIDToOpenIDConnectProvider", wanted.subtracting(stored)),
                 ("RemoveClientIDFromOpenIDConnectProvider", stored.subtracting(wanted)),

@@ -54,7 +54,8 @@ extension MigrateCommand {
             }
             defer { Terminal.endProgress() }
             var status = ReclaimStatus()
-            var (blocker, movedAt) = (String?.none, ContinuousClock.now)
+            var blocker = String?.none
+            var movedAt = ContinuousClock.now
             var extraSteps = 0
             while true {
                 // Read first, so that one more step follows the last copy.

@@ -43,7 +43,8 @@ extension MigrateCommand {
                     MigrationVerifyRequest(source: source, buckets: bucket)))
             var report = Report(isDeep: deep, buckets: scope.buckets)
             var findings = MigrationFindings(isJSON: options.json)
-            var (progress, hasEnded) = (ProgressLine(), false)
+            var progress = ProgressLine()
+            var hasEnded = false
             defer { Terminal.endProgress() }
             // A source that is down from the start fails the command at once.
             client.hasResponded = false

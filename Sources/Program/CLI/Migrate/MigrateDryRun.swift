@@ -27,7 +27,8 @@ struct MigrateDryRun {
     private var quotaShortages: [String] = []
 
     init(client: SignedClient, request: MigrationStart, isJSON: Bool) {
-        (self.request, self.isJSON) = (request, isJSON)
+        self.request = request
+        self.isJSON = isJSON
         self.client = RetryingClient(client: client)
         findings = MigrationFindings(isJSON: isJSON)
     }
@@ -66,7 +67,8 @@ struct MigrateDryRun {
 
     private mutating func survey(_ name: String) async throws {
         var slice = MigrationSliceRequest(source: request, bucket: name)
-        var (page, needed) = (MigrationSurveyPage(), MigrationDemand())
+        var page = MigrationSurveyPage()
+        var needed = MigrationDemand()
         repeat {
             progress.show(
                 "reading \(name): \(report.total.versions) versions and "

@@ -31,7 +31,10 @@ struct MigrationWait {
     private var blocked: (reason: String, since: ContinuousClock.Instant)?
 
     init(from first: MigrationStatus, client: SignedClient, options: Options, isJSON: Bool) throws {
-        (status, id, timeout, self.isJSON) = (first, first.id, options.timeout, isJSON)
+        status = first
+        id = first.id
+        timeout = options.timeout
+        self.isJSON = isJSON
         end = try .now + options.timeout.value(of: "--timeout")
         self.client = RetryingClient(client: client, hasResponded: true, deadline: end)
     }

@@ -37,7 +37,8 @@ struct OwnerCandidates {
         -> RepairCandidate?
     {
         guard let last = chunks.last?.value else { return nil }
-        var (head, body) = (ProtoObjectHead(), ProtoBody())
+        var head = ProtoObjectHead()
+        var body = ProtoBody()
         head.modifiedMs = last.written.milliseconds
         if !last.contentType.isEmpty {
             head.headers = [.with { ($0.name, $0.value) = ("content-type", last.contentType) }]

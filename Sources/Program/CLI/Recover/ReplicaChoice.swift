@@ -35,7 +35,8 @@ struct ReplicaChoice {
             guard let chosen = try Self.choose(among: usable, of: all, for: kind) else {
                 return nil
             }
-            (path, finalPath) = (chosen, chosen)
+            path = chosen
+            finalPath = chosen
             return
         }
         var choices: [(path: String, finalPath: String)] = usable.map { ($0.path, $0.path) }

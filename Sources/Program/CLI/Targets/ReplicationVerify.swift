@@ -48,7 +48,8 @@ struct ReplicationVerify: AsyncParsableCommand {
         var request = ReplicaVerifyRequest(
             target: result.target, destination: result.destination, deep: deep)
         let route = adminAPI.replicas.verify[queue.bucket]
-        var (line, reads) = (ProgressLine(), [ReplicaVerifyPage.Read]())
+        var line = ProgressLine()
+        var reads = [ReplicaVerifyPage.Read]()
         defer { Terminal.endProgress() }
         repeat {
             request.read = reads.popLast()

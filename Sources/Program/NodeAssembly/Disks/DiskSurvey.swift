@@ -94,7 +94,8 @@ package struct DiskSurvey: Sendable {
     }
 
     package func checkConflicts() throws(DiskProblem) {
-        let (usable, cluster) = (usable, catalogueCluster)
+        let usable = usable
+        let cluster = catalogueCluster
         for (index, disk) in usable.enumerated() {
             if let problem = rules.clusterProblem(of: disk, in: cluster) { throw problem }
             for other in usable[..<index] {

@@ -34,7 +34,8 @@ struct StorageProcess: NodeProcess {
         let disks: DiskSet
 
         func run() async throws {
-            let (host, checks) = (disks.host, disks.makeChecks())
+            let host = disks.host
+            let checks = disks.makeChecks()
             let endpoints = StatusEndpoints(host, checks: checks) {
                 MetricRegistry.text(of: disks.metrics)
             }

@@ -113,8 +113,10 @@ final class ConsensusMetrics: Sendable {
 
     /// A histogram, the two released metrics in microseconds, and their equivalents in seconds.
     static func samples(named name: String, of latency: LatencyCounts) -> [MetricRegistry.Sample] {
-        let (total, p99) = (Double(latency.totalMicroseconds), Double(latency.quantile(0.99)))
-        let (first, last) = (bucketSlots.lowerBound, bucketSlots.upperBound)
+        let total = Double(latency.totalMicroseconds)
+        let p99 = Double(latency.quantile(0.99))
+        let first = bucketSlots.lowerBound
+        let last = bucketSlots.upperBound
         var counts = Array(latency.counts[bucketSlots])
         counts[0] += latency.counts[..<first].reduce(0, +)
         counts.append(latency.counts[(last + 1)...].reduce(0, +))

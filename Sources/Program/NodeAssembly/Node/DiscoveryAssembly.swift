@@ -22,7 +22,8 @@ package enum DiscoveryAssembly {
         clocks: any Clocks
     ) -> [any DiscoveryPlugin] {
         let discovery = plan.discovery
-        let (cluster, port) = (plan.clusterName, discovery.port)
+        let cluster = plan.clusterName
+        let port = discovery.port
         return discovery.methods.map { method -> any DiscoveryPlugin in
             switch method {
             case .static: StaticDiscovery(seeds: plan.seeds)

@@ -60,8 +60,10 @@ package struct NodeBase: Sendable {
         self.host = host
         self.directory = directory
         self.shared = shared
-        let (configuration, group) = (host.configuration, host.group)
-        let (clocks, logger) = (host.clocks, host.logger)
+        let configuration = host.configuration
+        let group = host.group
+        let clocks = host.clocks
+        let logger = host.logger
         let certificates = try Self.certificates(
             of: PeerIdentity(node: directory.identity.node, role: configuration.role),
             configuration, clocks)

@@ -31,7 +31,9 @@ final class ReplicaRun: Sendable {
 
     /// The task inherits the caller's graceful shutdown.
     init(_ source: Source, at path: String, in place: String, of site: ReplicaSite) {
-        (self.place, self.path, self.site) = (place, path, site)
+        self.place = place
+        self.path = path
+        self.site = site
         startedAt = site.host.clocks.monotonic.milliseconds
         let task = Task(executorPreference: DiskExecutor()) { [self] in
             let result: Result<Void, any Error>

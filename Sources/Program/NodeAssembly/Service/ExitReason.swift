@@ -65,10 +65,9 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
         case let error as CoordinatorSuperseded: (kind, description) = (.configuration, "\(error)")
         case let error as RaftHostError: (kind, description) = Self.reason(error)
         case ChunkStoreError.full:
-            (kind, description) = (
-                .configuration,
+            kind = .configuration
+            description =
                 "no space to open the chunks in DATA_PATH: free up space, and keep the disk"
-            )
         case ChunkStoreError.unusable(let what):
             (kind, description) = (
                 .configuration,
@@ -79,9 +78,8 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
         case let error as CloudError:
             (kind, description) = (error.isTransient ? .transient : .configuration, "\(error)")
         case is CancellationError:
-            (kind, description) = (
-                .failure, "the node was stopped before its in-flight requests and writes completed"
-            )
+            kind = .failure
+            description = "the node was stopped before its in-flight requests and writes completed"
         default: (kind, description) = (.failure, "the node failed: \(error)")
         }
     }

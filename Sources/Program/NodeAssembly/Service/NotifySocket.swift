@@ -34,7 +34,8 @@ struct NotifySocket: Sendable {
         switch first {
         case UInt8(ascii: "/"): (name, isAbstract) = (bytes, false)
         case UInt8(ascii: "@") where bytes.count > 1:
-            (name, isAbstract) = (Array(bytes.dropFirst()), true)
+            name = Array(bytes.dropFirst())
+            isAbstract = true
         default: throw .address(address)
         }
         let number = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)

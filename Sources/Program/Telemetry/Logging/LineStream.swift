@@ -45,7 +45,8 @@ package final class LineStream: Sendable {
     }
 
     package func hasSameDestination(as other: Int32) -> Bool {
-        var (ours, theirs) = (stat(), stat())
+        var ours = stat()
+        var theirs = stat()
         return fstat(descriptor, &ours) == 0 && fstat(other, &theirs) == 0
             && (ours.st_dev, ours.st_ino) == (theirs.st_dev, theirs.st_ino)
     }

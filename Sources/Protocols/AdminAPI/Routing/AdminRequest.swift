@@ -25,7 +25,10 @@ package struct AdminRequest: Sendable {
 
     /// A request to MinIO's admin API, whose paths have no parameters.
     package init(minIO head: S3RequestHead, query: S3Query, operation: AdminOperation?) {
-        (self.head, self.operation, isCanonical, isMinIO) = (head, operation, true, true)
+        self.head = head
+        self.operation = operation
+        isCanonical = true
+        isMinIO = true
         resource = operation?.resourceParameter.flatMap { query[$0] }
         let known = head.path.split(separator: "/").prefix(4).map { $0.prefix(32) }
         auditName = operation?.name ?? "\(head.method.prefix(16)) /\(known.joined(separator: "/"))"
@@ -93,7 +96,9 @@ package struct AdminRequest: Sendable {
         }
         let name: String = "\(head.method) /\(pattern.joined(separator: "/"))"
         guard let found = Self.table[name] else { return false }
-        (operation, resource, auditName) = (found, argument, name)
+        operation = found
+        resource = argument
+        auditName = name
         return true
     }
 

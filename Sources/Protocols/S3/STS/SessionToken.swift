@@ -90,7 +90,8 @@ package struct SessionToken: Sendable {
         func number(at offset: Int) -> UInt64 {
             plain[offset..<offset + 8].reduce(0) { $0 << 8 | UInt64($1) }
         }
-        let (issued, expires) = (number(at: 0), number(at: 8))
+        let issued = number(at: 0)
+        let expires = number(at: 8)
         // A holder of the parent's secret can write any times.
         guard issued <= expires, expires <= STSLimits.expiryMillisecondsMax else { return nil }
         return SessionContent(

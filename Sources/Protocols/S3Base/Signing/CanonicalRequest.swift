@@ -91,7 +91,8 @@ package enum CanonicalRequest {
         pairs.reserveCapacity(8)
         let text = ByteWriter.array(capacity: 4 * query.count) { text in
             query.forEachPart(separator: UInt8(ascii: "&")) { part in
-                let (mark, start) = (part.position(of: UInt8(ascii: "=")), text.count)
+                let mark = part.position(of: UInt8(ascii: "="))
+                let start = text.count
                 appendCanonical(part.part(..<mark), to: &text, isPath: false)
                 let name = start..<text.count
                 if text.written.part(name).equals("X-Amz-Signature") { return }

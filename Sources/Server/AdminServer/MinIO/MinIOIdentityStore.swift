@@ -27,7 +27,8 @@ struct MinIOIdentityStore: Sendable {
         try await context.require(
             FeatureVersion.integrity, for: "A change through MinIO's admin API")
         for _ in 0..<Self.passesMax {
-            var (isComplete, losses) = (false, [String]())
+            var isComplete = false
+            var losses = [String]()
             try await context.access.changeIAM(of: UserName.builtIn, for: call.caller.client) {
                 stored in
                 if let right = call.route.operation.right {

@@ -108,7 +108,8 @@ struct MinIOServiceAccounts: AdminHandlers {
     }
 
     private func listInBulk(_ call: MinIOCall) async throws -> Reply {
-        let (directory, query) = (try await store.read(), try call.query())
+        let directory = try await store.read()
+        let query = try call.query()
         let isAll = query["all"] == "true"
         var parents = try call.values(of: "users")
         let isOwn = !isAll && parents.allSatisfy { Self.isCaller($0, of: call, in: directory) }

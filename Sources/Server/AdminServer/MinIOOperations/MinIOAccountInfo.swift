@@ -81,7 +81,8 @@ struct MinIOAccountInfo: AdminHandlers {
     private static func entry(
         _ bucket: BucketReport, _ isReplicated: Bool, allows: (PolicyAction) -> Bool
     ) -> JSONObject? {
-        let (reads, writes) = (allows(.listBucket), allows(.putObject))
+        let reads = allows(.listBucket)
+        let writes = allows(.putObject)
         guard reads || writes else { return nil }
         var details: JSONObject = [:]
         if allows(.getBucketVersioning) {

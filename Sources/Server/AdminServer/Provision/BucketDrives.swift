@@ -18,8 +18,10 @@ package struct BucketDrives: Sendable {
         isBucket: @escaping @Sendable (_ name: String, _ drive: String) -> Bool,
         mayChange: @escaping @Sendable (_ drive: String) -> Bool
     ) {
-        (self.paths, self.recordPath) = (paths, recordPath)
-        (self.isBucket, self.mayChange) = (isBucket, mayChange)
+        self.paths = paths
+        self.recordPath = recordPath
+        self.isBucket = isBucket
+        self.mayChange = mayChange
     }
 
     static func name(of path: String) -> String { String(path.split(separator: "/").last ?? "") }

@@ -47,7 +47,9 @@ package final class DirectoryBuckets: Sendable {
     package init(
         _ drives: BucketDrives, provisioner: Provisioner, mayCreate: @escaping @Sendable () -> Bool
     ) {
-        (self.drives, self.provisioner, self.mayCreate) = (drives, provisioner, mayCreate)
+        self.drives = drives
+        self.provisioner = provisioner
+        self.mayCreate = mayCreate
     }
 
     private var context: AdminContext { provisioner.context }

@@ -42,7 +42,8 @@ struct AdminKeys: AdminHandlers {
     }
 
     private func list() async throws -> AccessKeyList {
-        let (state, now) = (cluster(), clocks.wall.milliseconds)
+        let state = cluster()
+        let now = clocks.wall.milliseconds
         var uses = keys.lastUses
         if state.featureVersion >= FeatureVersion.recovery {
             let recorded = try await catalogue.query(.listAccessKeyUses(.init())).accessKeyUses.uses

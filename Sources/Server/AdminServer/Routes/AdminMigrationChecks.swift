@@ -70,9 +70,8 @@ struct AdminMigrationChecks: AdminHandlers {
     private func survey(_ request: MigrationSliceRequest) async throws -> MigrationSurveyPage {
         guard BucketName.isValid(request.bucket) else { throw S3Error(.invalidBucketName) }
         let state = context.follower.state
-        let (store, bucket) = (
-            try await self.store(request.source), try await self.bucket(request.bucket)
-        )
+        let store = try await self.store(request.source)
+        let bucket = try await self.bucket(request.bucket)
         var survey = BucketSurvey(
             store: store, target: migration.settingsTarget, objects: context.objects,
             clocks: context.clocks)
@@ -135,7 +134,8 @@ struct AdminMigrationChecks: AdminHandlers {
     // MARK: Verification
 
     private func verifyScope(_ request: MigrationVerifyRequest) async throws -> MigrationScope {
-        let (store, last) = (try await store(request.source), try await migration.current())
+        let store = try await store(request.source)
+        let last = try await migration.current()
         var names = request.buckets ?? []
         if let name = names.first(where: { !BucketName.isValid($0) }) {
             throw S3Error(.invalidBucketName, "\(name.prefix(64).printable) is not a bucket name.")

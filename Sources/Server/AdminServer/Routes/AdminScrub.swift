@@ -101,7 +101,9 @@ extension ScrubReport.Round {
         self.init(startedMilliseconds: round.startedMs)
         finishedMilliseconds = round.finishedMs > 0 ? round.finishedMs : nil
         isRequested = round.isRequested
-        (chunks, bytes) = (round.chunks, round.bytes)
-        (corrupt, repaired) = (round.corrupt, round.repaired)
+        chunks = round.chunks
+        bytes = round.bytes
+        corrupt = round.corrupt
+        repaired = round.repaired
     }
 }

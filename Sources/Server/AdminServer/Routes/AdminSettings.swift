@@ -64,7 +64,8 @@ struct AdminSettings: AdminHandlers {
             (name, value) = ("BLOCK_PUBLIC_ACCESS", "\(isBlocked)")
             command = .setPublicAccessBlocked(.with { $0.isBlocked = isBlocked })
         case .defaultOwnership(let ownership):
-            (name, value) = ("DEFAULT_OBJECT_OWNERSHIP", ownership?.rawValue ?? "none")
+            name = "DEFAULT_OBJECT_OWNERSHIP"
+            value = ownership?.rawValue ?? "none"
             command = .setDefaultOwnership(.with { $0.ownership = ownership?.rawValue ?? "" })
             version = FeatureVersion.interoperability
         case .replicationFactor(let factor, _):
@@ -131,7 +132,8 @@ struct AdminSettings: AdminHandlers {
     }
 
     private static func ownership(_ text: String) throws(S3Error) -> ObjectOwnership? {
-        let (all, name) = (ObjectOwnership.allCases, text.lowercased())
+        let all = ObjectOwnership.allCases
+        let name = text.lowercased()
         if name == "none" { return nil }
         if let known = all.first(where: { $0.rawValue.lowercased() == name }) { return known }
         let names = all.map(\.rawValue).joined(separator: ", ")
@@ -144,7 +146,8 @@ struct AdminSettings: AdminHandlers {
     /// - Returns: Milliseconds.
     private static func repairDelay(_ text: String) throws(S3Error) -> Int64 {
         let range = RepairDelay.milliseconds
-        let (low, high) = (Duration.milliseconds(range.lowerBound), range.upperBound)
+        let low = Duration.milliseconds(range.lowerBound)
+        let high = range.upperBound
         guard let delay = DurationText.parse(text),
             (low ... .milliseconds(high)).contains(delay)
         else {

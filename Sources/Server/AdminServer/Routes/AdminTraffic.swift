@@ -21,7 +21,8 @@ package struct AdminTraffic: AdminHandlers {
     }
 
     private func report() async -> TrafficReport {
-        let (state, own) = (context.follower.state, counters.current)
+        let state = context.follower.state
+        let own = counters.current
         let others = state.liveGateways.filter { "\($0.id)" != own.id }
         var report = TrafficReport(gateways: [own], missing: [])
         await withTaskGroup(of: (String, TrafficReport.Gateway?).self) { group in

@@ -114,7 +114,8 @@ struct AdminUsers: AdminHandlers {
 
     /// The catalogue has one failure code for the three, and checks them in this order.
     private func conflict(of new: ProtoCreateUser) -> ErrorReason {
-        let (users, name) = (context.follower.state.users.values, new.name.lowercased())
+        let users = context.follower.state.users.values
+        let name = new.name.lowercased()
         if users.contains(where: { $0.name.lowercased() == name }) { return .userExists }
         let isTaken = !new.email.isEmpty && users.contains { $0.email == new.email }
         return isTaken ? .emailInUse : .nameOfDeletedUser

@@ -132,7 +132,8 @@ struct ClusterSurvey {
                     }
                 }
             }
-            var (replies, superseded) = ([ProtoStatusReply](), Set<NodeID>())
+            var replies = [ProtoStatusReply]()
+            var superseded = Set<NodeID>()
             for await (reply, node) in group {
                 if let reply { replies.append(reply) }
                 if let node { superseded.insert(node) }

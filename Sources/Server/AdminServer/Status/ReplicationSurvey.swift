@@ -108,7 +108,8 @@ struct ReplicationSurvey {
     }
 
     private var machinesNote: String? {
-        let (machines, factor) = (state.topology.machineCount, state.targetReplicationFactor)
+        let machines = state.topology.machineCount
+        let factor = state.targetReplicationFactor
         guard machines < factor, members.count >= factor else { return nil }
         return machines == 1
             ? "all disks are in one machine, so losing it loses all data"

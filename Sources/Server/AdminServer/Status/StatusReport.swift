@@ -23,7 +23,8 @@ package enum StatusReport {
     }
 
     static func make(_ survey: ClusterSurvey) -> ClusterReport {
-        let (state, leader) = (survey.state, survey.leader)
+        let state = survey.state
+        let leader = survey.leader
         let problems = Dictionary(grouping: leader?.problems ?? [], by: { NodeID(bytes: $0.node) })
         let quorum = QuorumReport(survey)
         let counts = state.partitionCounts

@@ -60,7 +60,8 @@ struct AdminQueues: AdminHandlers {
         _ call: AdminCall<NoBody, DeliveryStatus>, _ action: String,
         _ perform: ([ProtoConsumer]) async throws -> Void
     ) async throws -> DeliveryStatus {
-        let (survey, target) = (try await select(call), try call.query()["target"])
+        let survey = try await select(call)
+        let target = try call.query()["target"]
         try await perform(survey.consumers)
         context.logger.notice(
             "delivery request accepted",

@@ -27,7 +27,8 @@ package struct DeliveryMonitor: Sendable {
         else { return }
         do {
             let survey = try await survey(within: AdminLimits.statusDeadline)
-            let (status, notes) = (survey.status, survey.reviewNotes)
+            let status = survey.status
+            let notes = survey.reviewNotes
             if !notes.isEmpty { report.notes = (report.notes ?? []) + notes }
             report.targets = status.targets.isEmpty ? nil : status.targets
             report.problems += status.problems

@@ -65,7 +65,8 @@ struct DeliverySurvey {
     private func age(_ time: Int64) -> Int64 { time > 0 ? max(0, now.milliseconds - time) : 0 }
 
     private func queue(_ consumer: ProtoConsumer) -> QueueStatus {
-        let (spec, progress) = (consumer.spec, consumer.progress)
+        let spec = consumer.spec
+        let progress = consumer.progress
         var queue = QueueStatus(bucket: spec.bucketName, target: spec.target)
         queue.destination = spec.destination.isEmpty ? nil : spec.destination
         queue.counts.backlog = consumer.backlog
@@ -137,7 +138,8 @@ struct DeliverySurvey {
             let buckets = queues.filter(concerns).map(\.bucket)
             return buckets.isEmpty ? nil : text(list(buckets))
         }
-        let (counts, command) = (target.counts, "dstnode \(target.kind.rawValue)")
+        let counts = target.counts
+        let command = "dstnode \(target.kind.rawValue)"
         let percent = target.queueBytes * 100 / max(1, target.queueLimitBytes)
         let (missed, remedy) =
             target.kind == .notification

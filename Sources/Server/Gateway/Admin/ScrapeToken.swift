@@ -38,7 +38,9 @@ struct ScrapeToken {
             let hash = Self.hashes[header.alg], claims.iss == "prometheus",
             seconds >= claims.nbf ?? 0, seconds < claims.exp ?? .infinity
         else { return nil }
-        (accessKey, self.hash, signature) = (claims.sub, hash, decoded[2])
+        accessKey = claims.sub
+        self.hash = hash
+        signature = decoded[2]
         signed = Array(words[1].utf8.dropLast(parts[2].count + 1))
     }
 

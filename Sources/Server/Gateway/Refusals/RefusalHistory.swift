@@ -42,7 +42,8 @@ struct RefusalHistory {
     mutating func report(at time: MonotonicTime) -> (problems: [String], notes: [String]) {
         let now = time.milliseconds
         entries = entries.filter { now - $0.value.last <= Self.keptMilliseconds }
-        var (problems, notes) = ([String](), [String]())
+        var problems = [String]()
+        var notes = [String]()
         for (cause, entry) in entries {
             let reason = String(
                 decoding: entry.reason.utf8.prefix(Self.reasonBytesMax), as: UTF8.self)

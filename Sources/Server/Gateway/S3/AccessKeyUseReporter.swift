@@ -44,7 +44,8 @@ final class AccessKeyUseReporter: Sendable {
         guard follower.isFresh, follower.state.featureVersion >= FeatureVersion.recovery else {
             return
         }
-        let (uses, now) = (keys.lastUses, Int64(context.clocks.monotonic.milliseconds))
+        let uses = keys.lastUses
+        let now = Int64(context.clocks.monotonic.milliseconds)
         let due = reported.withLock { reported in
             reported = reported.filter { uses[$0.key] != nil }
             return uses.filter { id, use in

@@ -236,8 +236,10 @@ extension S3Handler {
         _ operation: S3Operation, _ actions: [PolicyAction], _ request: S3Request,
         isWebsite: Bool
     ) async throws {
-        let (grant, bucket) = (request.grant, try request.bucketAccess())
-        let (authorizer, rules) = (grant.authorizer, try BucketRules(bucket))
+        let grant = request.grant
+        let bucket = try request.bucketAccess()
+        let authorizer = grant.authorizer
+        let rules = try BucketRules(bucket)
         request.checksTags = authorizer.usesCondition(.existingObjectTag, in: rules)
         let readsFirst =
             operation.conditionalDocumentBytesMax != nil
@@ -271,7 +273,8 @@ extension S3Handler {
         guard let (bucket, source) = request.source else { return }
         var ifTagged: [AccessRequest] = []
         if operation.copiesTags(request.headers) {
-            let (key, destination) = (request.target.key ?? [], try request.bucketAccess())
+            let key = request.target.key ?? []
+            let destination = try request.bucketAccess()
             ifTagged = [
                 AccessRequest(
                     .getObjectTagging, on: source.key, version: source.version, in: bucket, .unknown

@@ -23,7 +23,8 @@ extension S3Handler {
         async throws -> Reply
     {
         guard !insertions.list.isEmpty else { return .xml(200, document) }
-        let (bucket, grant) = (try request.bucketAccess(), request.grant)
+        let bucket = try request.bucketAccess()
+        let grant = request.grant
         // The slots hold each key a second time.
         let streamBytes: Int =
             insertions.list.reduce(document.count) { $0 + $1.address.key.bytes.count + 256 }
@@ -64,7 +65,8 @@ extension S3Handler {
                 found[insertion.address]?.write(to: &xml)
                 bytes += document[offset..<insertion.offset]
                 bytes += xml.bytes
-                (offset, next) = (insertion.offset, next + 1)
+                offset = insertion.offset
+                next = next + 1
             }
         }
         if next == insertions.list.count { bytes += document[offset...] }

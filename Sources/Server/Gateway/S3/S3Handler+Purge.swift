@@ -46,7 +46,8 @@ extension S3Handler {
     private func forEachPage(
         of request: S3Request, visit: ([ListedVersion]) async throws -> Void
     ) async throws {
-        let (bucket, key) = (try request.bucketAccess().info, request.target.key ?? [])
+        let bucket = try request.bucketAccess().info
+        let key = request.target.key ?? []
         let slash = UInt8(ascii: "/")
         let isFolder = key.isEmpty || key.last == slash
         if !isFolder { try await forEachPage(in: bucket, prefix: key, isKey: true, visit: visit) }
@@ -86,7 +87,8 @@ extension S3Handler {
     private func authorize(
         deleting versions: [ListedVersion], isVersioned: Bool, _ request: S3Request
     ) async throws -> [DeleteEntry] {
-        let (grant, bypasses) = (request.grant, try asksToBypass(request))
+        let grant = request.grant
+        let bypasses = try asksToBypass(request)
         let bucket = try await currentSettings(of: try request.bucketAccess())
         var entries: [DeleteEntry] = []
         for listed in versions {

@@ -19,7 +19,9 @@ final class ConsumptionReporter: Sendable {
     private let signal = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
     init(_ dependencies: Gateway.Dependencies) {
-        (pool, clocks, logger) = (dependencies.pool, dependencies.clocks, dependencies.logger)
+        pool = dependencies.pool
+        clocks = dependencies.clocks
+        logger = dependencies.logger
         failures = Counter(
             label: "dst_account_limit_report_failures", factory: dependencies.metrics)
     }

@@ -31,7 +31,8 @@ struct SharedRate {
     /// - Returns: The milliseconds to wait before using it.
     @discardableResult
     mutating func take(_ amount: Int, gateways: Int, at time: MonotonicTime) -> Double {
-        let (now, delay) = (Double(time.milliseconds), delay(for: amount, at: time))
+        let now = Double(time.milliseconds)
+        let delay = delay(for: amount, at: time)
         guaranteedAt = now + delay + cost(amount) * Double(2 * gateways)
         charge(amount, since: now)
         return delay

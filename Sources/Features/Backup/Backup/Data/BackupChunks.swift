@@ -37,7 +37,8 @@ extension BackupReader {
     }
 
     package func chunks(of range: RangeID) async throws -> BackupChunks {
-        let (secrets, store) = (try secrets(), backup.packStore(of: range))
+        let secrets = try secrets()
+        let store = backup.packStore(of: range)
         let packs = try await backup.packs(of: range)
         return BackupChunks(
             store: store, lookup: PackLookup(packs, in: store),

@@ -85,7 +85,8 @@ package struct ChunkListCipher: ~Copyable {
 
     /// - Returns: The manifest's entry for all that was appended.
     package consuming func finish(range: RangeID) -> BackupData.List {
-        let (count, bytes) = (count, bytes)
+        let count = count
+        let bytes = bytes
         return BackupData.List(
             range: range.rawValue, count: count, bytes: bytes, sha256: Hex.encode(digest.finish()))
     }

@@ -69,7 +69,8 @@ package enum ChunkRecord: Sendable {
     }
 
     package static func records(inFrames frames: ByteBuffer) throws(BackupError) -> [ChunkRecord] {
-        var (rest, records) = (frames, [ChunkRecord]())
+        var rest = frames
+        var records = [ChunkRecord]()
         while rest.readableBytes > 0 {
             let header = rest.readMultipleIntegers(as: (UInt8, UInt32, UInt32).self)
             guard let (kind, checksum, length) = header, kind == 1 || kind == 2,

@@ -38,8 +38,11 @@ final class DeliveryContext: Sendable {
         logger: Logger, isReady: @escaping @Sendable () -> Bool,
         makeHandler: @escaping DeliveryEngine.HandlerFactory
     ) {
-        (self.gateway, self.follower, self.system) = (gateway, follower, system)
-        (self.log, self.logger) = (log, logger)
+        self.gateway = gateway
+        self.follower = follower
+        self.system = system
+        self.log = log
+        self.logger = logger
         self.isReady = isReady
         self.makeHandler = makeHandler
     }

@@ -17,12 +17,14 @@ struct DestinationWatch {
                 current.revision != revision || context.clocks.now >= dueAt
             else { continue }
             await check(current)
-            (revision, dueAt) = (current.revision, context.clocks.now + DeliveryLimits.watchPause)
+            revision = current.revision
+            dueAt = context.clocks.now + DeliveryLimits.watchPause
         }
     }
 
     private var activeTarget: ProtoTarget? {
-        let (listing, state) = (context.listing, context.follower.state)
+        let listing = context.listing
+        let state = context.follower.state
         guard let current = listing.targets[target]?.target, current.type == .s3, !current.isPaused,
             listing.preferred[target] == context.gateway, listing.isCurrent(in: state),
             state.featureVersion >= FeatureVersion.integrity, context.canWork,

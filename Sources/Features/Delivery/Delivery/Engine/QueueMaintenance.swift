@@ -19,7 +19,8 @@ struct QueueMaintenance {
             }
             var active: [ConsumerKey: ProtoConsumer] = [:]
             for (name, state) in listing.targets where listing.preferred[name] == context.gateway {
-                let (consumers, limit) = (feed.consumers(of: name), state.target.queueLimit)
+                let consumers = feed.consumers(of: name)
+                let limit = state.target.queueLimit
                 let outdated = consumers.filter { $0.value.spec.queueBytesMax != limit }
                 for range in Set(outdated.map(\.key.range)) {
                     do {

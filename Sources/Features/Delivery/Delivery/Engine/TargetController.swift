@@ -18,7 +18,10 @@ struct TargetController: LeaseCandidate, Sendable {
     private var due = ProtoTargetState()
 
     init(name: String, timeline: UInt64, context: DeliveryContext, feed: ConsumerFeed) {
-        (self.name, self.timeline, self.context, self.feed) = (name, timeline, context, feed)
+        self.name = name
+        self.timeline = timeline
+        self.context = context
+        self.feed = feed
         claim = LeaseClaim(gateway: context.gateway)
     }
 

@@ -34,8 +34,11 @@ final class TargetSession: LeasedJob {
     private var clocks: any Clocks { context.clocks }
 
     init(_ owner: TargetController, _ listed: ProtoTargetState, token: UInt64, acquiredAt: UInt64) {
-        (context, wakeup, timeline) = (owner.context, owner.wakeup, owner.timeline)
-        (target, self.token) = (listed.target, token)
+        context = owner.context
+        wakeup = owner.wakeup
+        timeline = owner.timeline
+        target = listed.target
+        self.token = token
         handler = Result { () throws(InvalidTarget) in try owner.context.makeHandler(listed.target)
         }
         let valid = try? handler.get()
@@ -95,7 +98,8 @@ final class TargetSession: LeasedJob {
     }
 
     private func step() -> Step {
-        let (listing, now) = (context.listing, clocks.now)
+        let listing = context.listing
+        let now = clocks.now
         // A pause takes effect as soon as this gateway knows that some target has changed.
         let isCurrent = listing.isCurrent(in: context.follower.state)
         let isChanged = listing.targets[target.name]?.target.revision != target.revision

@@ -35,7 +35,8 @@ struct ConsumerQueue {
     private var logAt: UInt64 = 0
 
     init(_ key: ConsumerKey, _ consumer: ProtoConsumer) {
-        (self.key, self.consumer) = (key, consumer)
+        self.key = key
+        self.consumer = consumer
         update(consumer)
     }
 
@@ -207,6 +208,7 @@ struct ConsumerQueue {
             logFailure = Failure(reason: reason, since: logFailure?.since ?? now)
             return
         }
-        (logFailures, logFailure) = (0, nil)
+        logFailures = 0
+        logFailure = nil
     }
 }

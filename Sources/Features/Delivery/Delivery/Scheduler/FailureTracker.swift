@@ -36,7 +36,10 @@ struct FailureTracker {
     /// A refusal ends an outage too, since the target has responded.
     mutating func refused(_ key: Data) {
         histories[key] = nil
-        (failedCalls, hasNewFailure, probeAt, failure) = (0, false, nil, nil)
+        failedCalls = 0
+        hasNewFailure = false
+        probeAt = nil
+        failure = nil
     }
 
     /// A failure is a strike against the record if others have succeeded since its last one, and

@@ -10,7 +10,8 @@ struct LeaseClaim {
     private var unclaimedSince: UInt64?
 
     init(gateway: NodeID, hasStalled: Bool = false) {
-        (self.gateway, self.hasStalled) = (gateway, hasStalled)
+        self.gateway = gateway
+        self.hasStalled = hasStalled
     }
 
     /// By rendezvous hashing, so that a gateway that comes or goes moves only its own targets.
@@ -53,8 +54,11 @@ struct LeaseTenure {
     private(set) var health: ProtoTargetHealth
 
     init(gateway: NodeID, preferred: NodeID?, health: ProtoTargetHealth, at now: UInt64) {
-        (self.gateway, self.preferred, self.health) = (gateway, preferred, health)
-        (startedAt, busyAt) = (now, now)
+        self.gateway = gateway
+        self.preferred = preferred
+        self.health = health
+        startedAt = now
+        busyAt = now
     }
 
     /// - Parameter mayYield: Whether another gateway could succeed where this one fails.

@@ -17,7 +17,10 @@ package struct ImportContext: Sendable {
         _ objects: ObjectService, _ target: BucketImport, lanes: TransferLanes,
         charge: @escaping @Sendable (Int) async throws -> Void
     ) {
-        (self.objects, self.target, self.lanes, self.charge) = (objects, target, lanes, charge)
+        self.objects = objects
+        self.target = target
+        self.lanes = lanes
+        self.charge = charge
         share = ImportService(objects).importState.passShare
     }
 

@@ -26,7 +26,8 @@ struct ImportUpload: Sendable {
     static func open(
         _ copy: VersionCopy, _ object: SourceObject, layout: [SourcePart]
     ) async throws -> Self {
-        let (objects, bucket) = (copy.objects, copy.context.bucket.id)
+        let objects = copy.objects
+        let bucket = copy.context.bucket.id
         // The owner field holds "version:content".
         let version = hash(copy.version.description) + ":"
         let content =

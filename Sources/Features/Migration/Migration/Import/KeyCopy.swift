@@ -24,7 +24,9 @@ package struct KeyCopy: Sendable {
         _ context: ImportContext, isThorough: Bool,
         report: @escaping @Sendable (ImportOutcome) async throws -> Void
     ) {
-        (self.context, self.isThorough, self.report) = (context, isThorough, report)
+        self.context = context
+        self.isThorough = isThorough
+        self.report = report
     }
 
     /// A quick test that spares most keys of a later pass a plan.
@@ -80,7 +82,8 @@ package struct KeyCopy: Sendable {
         for attempt in 1...ImportBounds.plansMax {
             if attempt > 1 {
                 history = try await context.retrying {
-                    try await ImportService(context.objects).history(of: ObjectKey(first.key), in: context.target)
+                    try await ImportService(context.objects).history(
+                        of: ObjectKey(first.key), in: context.target)
                 }
             }
             try history.requireComplete()
@@ -88,8 +91,9 @@ package struct KeyCopy: Sendable {
             if !unlisted.isEmpty {
                 if attempt == 1 { continue }
                 history.insert(unlisted: unlisted)
-                history = try await ImportService(context.objects).withOverrides([history], in: context.bucket.id)[
-                    0]
+                history = try await ImportService(context.objects).withOverrides(
+                    [history], in: context.bucket.id)[
+                        0]
             }
             let steps = ImportPlan(history) { isThorough && $0.origin.fingerprint == 0 }
                 .steps.filter { !failed.contains($0.listed.version) }

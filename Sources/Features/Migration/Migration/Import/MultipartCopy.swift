@@ -20,7 +20,8 @@ struct MultipartCopy: Sendable {
             try await context.source.parts(of: copy.key, object)
         }
         let count = PartLayout.count(inETag: object.head.etag) ?? Int(object.head.partCount)
-        (self.copy, self.object) = (copy, object)
+        self.copy = copy
+        self.object = object
         isGuess = count > 0 && (parts.count != count || !PartLayout.isValid(parts, size: copy.size))
         if !(1...Limits.partCountMax).contains(count) {
             candidates = []
@@ -69,7 +70,8 @@ struct MultipartCopy: Sendable {
 
     /// Garage does not report a checksum's type, so one that seems composite may cover the whole.
     private func checksum(given parts: [PartInfo]) -> ObjectChecksum? {
-        let (declared, whole) = (ObjectChecksum(object.head.checksum), Self.combinedCRC(parts))
+        let declared = ObjectChecksum(object.head.checksum)
+        let whole = Self.combinedCRC(parts)
         return declared?.value == whole?.value ? whole : declared
     }
 

@@ -26,7 +26,8 @@ struct VersionCopy: Sendable {
 
     init(_ context: ImportContext, _ step: ImportStep) throws {
         if let reason = ImportBounds.refusal(of: step.listed) { throw ImportFault.failed(reason) }
-        (self.context, self.step) = (context, step)
+        self.context = context
+        self.step = step
         key = ObjectKey(stored: step.listed.key)
         version = try VersionID(stored: step.listed.version)
     }

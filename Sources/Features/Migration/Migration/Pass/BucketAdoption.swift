@@ -13,7 +13,9 @@ package struct BucketAdoption: Sendable {
 
     /// - Parameter finishedMs: When the earlier migration had copied everything; 0 if it never had.
     package init(objects: ObjectService, _ target: BucketImport, finishedMs: Int64) {
-        (self.objects, self.target, self.finishedMs) = (objects, target, finishedMs)
+        self.objects = objects
+        self.target = target
+        self.finishedMs = finishedMs
     }
 
     package func run() async throws {

@@ -17,7 +17,8 @@ package struct BucketPass: Sendable {
         package var takeover: TakeoverPass?
 
         package init(concurrency: Int = 32, isThorough: Bool = false) {
-            (self.concurrency, self.isThorough) = (concurrency, isThorough)
+            self.concurrency = concurrency
+            self.isThorough = isThorough
         }
     }
 
@@ -36,8 +37,10 @@ package struct BucketPass: Sendable {
     package init(
         objects: ObjectService, _ target: BucketImport, options: Options, observer: any PassObserver
     ) {
-        (self.objects, self.target) = (objects, target)
-        (self.options, self.observer) = (options, observer)
+        self.objects = objects
+        self.target = target
+        self.options = options
+        self.observer = observer
     }
 
     /// When it returns, each key after the cursor is up to date or has been reported as failed.
@@ -48,7 +51,8 @@ package struct BucketPass: Sendable {
         let began = objects.clocks.wall
         do {
             try await copyKeys(after: cursor)
-            try await ImportCleanup(objects).abortImportUploads(in: target.bucket.id, begunBefore: began)
+            try await ImportCleanup(objects).abortImportUploads(
+                in: target.bucket.id, begunBefore: began)
         } catch {
             try Task.checkCancellation()
             throw error

@@ -11,7 +11,8 @@ package struct KeyHistories: Sendable {
 
     /// - Parameter after: Empty: from the beginning.
     package init(_ objects: ObjectService, _ target: BucketImport, after: [UInt8]) {
-        (self.objects, self.target) = (objects, target)
+        self.objects = objects
+        self.target = target
         source = SourceKeys(objects, target, after: after)
         local = VersionStream(objects, bucket: target.bucket.id, after: after)
     }
@@ -26,7 +27,8 @@ package struct KeyHistories: Sendable {
                 histories.append(history)
                 count += max(1, history.source.count, history.local.count)
             }
-            batch = try await ImportService(objects).withOverrides(histories, in: target.bucket.id)[...]
+            batch = try await ImportService(objects).withOverrides(histories, in: target.bucket.id)[
+                ...]
         }
         return batch.popFirst()
     }

@@ -70,7 +70,10 @@ extension ImportService {
 extension ProtoListVersions {
     fileprivate init(_ query: ProtoListObjects) {
         self.init()
-        (bucket, prefix, delimiter) = (query.bucket, query.prefix, query.delimiter)
-        (afterKey, limit) = (query.after, query.limit)
+        bucket = query.bucket
+        prefix = query.prefix
+        delimiter = query.delimiter
+        afterKey = query.after
+        limit = query.limit
     }
 }

@@ -20,7 +20,8 @@ extension ImportService {
         if let version { query.version = version.data }
         for attempt in 0..<ObjectStoreLimits.conflictAttemptsMax {
             let visible = try await visibleVersion(query, in: bucket, allowsStale: false)
-            let (need, stored) = (try check(visible, query), visible.stored)
+            let need = try check(visible, query)
+            let stored = visible.stored
             let mayBeOutdated =
                 need == .versionAndMetadata && attempt == 0 && stored.isImported && !stored.isEdited
             guard need != .nothing, !visible.isStored || mayBeOutdated else { return visible }

@@ -13,7 +13,9 @@ struct MergedListing {
     private var list = ProtoVersionList()
 
     private init(_ bucket: MigratingBucket, withVersions: Bool, limit: Int) {
-        (self.bucket, self.withVersions, entriesLeft) = (bucket, withVersions, limit)
+        self.bucket = bucket
+        self.withVersions = withVersions
+        entriesLeft = limit
         deadline = bucket.service.clocks.monotonic.milliseconds + ReadThroughLimits.page
     }
 
@@ -83,7 +85,8 @@ struct MergedListing {
     }
 
     private mutating func add(_ versions: [ProtoListedVersion]) -> Bool {
-        let (taken, next) = (versions.prefix(entriesLeft), versions.dropFirst(entriesLeft).first)
+        let taken = versions.prefix(entriesLeft)
+        let next = versions.dropFirst(entriesLeft).first
         entriesLeft -= taken.count
         list.versions += taken
         if let last = taken.last {

@@ -63,7 +63,8 @@ extension MigratingBucket {
         let ends = path.indices.filter { path[$0] == Self.slash }
         guard !ends.isEmpty, try await source().hidesKeys else { return ([], false) }
         return try await require { source throws(SourceError) -> ([Data], Bool) in
-            var (names, isBelowKey) = ([Data](), false)
+            var names = [Data]()
+            var isBelowKey = false
             for end in ends {
                 let isKey = try await source.hasKey(Array(path[..<end]))
                 if isBelowKey { names.append(Data(path[..<(isKey ? end : end + 1)])) }
@@ -76,6 +77,7 @@ extension MigratingBucket {
 
     private func remember(_ names: [ProtoVersionName]) async throws(ObjectStoreError) {
         if names.isEmpty { return }
-        try await ImportService(service).importDirectory?.remember(hidden: names, in: bucket, migration: migration)
+        try await ImportService(service).importDirectory?.remember(
+            hidden: names, in: bucket, migration: migration)
     }
 }

@@ -90,7 +90,8 @@ struct MigratingBucket: Sendable {
     func call<Value: Sendable>(
         _ need: SourceCircuit.Need, _ body: @escaping Call<Value>
     ) async -> Result<Value, SourceError> {
-        let (id, started) = (bucket.id, service.clocks.monotonic)
+        let id = bucket.id
+        let started = service.clocks.monotonic
         guard
             ImportService(service).importState.reads.withLock({
                 $0.circuits[id]?.admit(need, now: started) ?? true

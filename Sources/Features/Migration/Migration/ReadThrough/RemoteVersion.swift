@@ -11,7 +11,9 @@ final class RemoteVersion: RemoteObject {
     let object: SourceObject
 
     init(bucket: MigratingBucket, key: ObjectKey, object: SourceObject) {
-        (self.bucket, self.key, self.object) = (bucket, key, object)
+        self.bucket = bucket
+        self.key = key
+        self.object = object
     }
 
     var kmsKey: String? { object.kmsKey }
@@ -84,7 +86,8 @@ final class RemoteDownload: RemoteStream {
     private let left: Atomic<Int>
 
     init(service: ObjectService, body: any SourceBody, bytesLeft: Int) {
-        (self.service, self.body) = (service, body)
+        self.service = service
+        self.body = body
         left = Atomic(bytesLeft)
     }
 
@@ -99,7 +102,9 @@ final class RemoteDownload: RemoteStream {
             if bytesLeft < 0 { throw wrongLength }
             // Reading the end also lets the connection be reused.
             if bytesLeft == 0, try await body.next() != nil { throw wrongLength }
-            ImportService(service).importState.reads.withLock { $0.counts.bytes += UInt64(piece.readableBytes) }
+            ImportService(service).importState.reads.withLock {
+                $0.counts.bytes += UInt64(piece.readableBytes)
+            }
             return piece
         } catch {
             if !Task.isCancelled {

@@ -47,7 +47,8 @@ struct VisibleVersion: Sendable {
 
     /// Shows the source's version: its metadata, and the stored bytes if they are the same.
     mutating func show(_ version: RemoteVersion, isNamed: Bool) {
-        let (new, copy) = (version.object.head, stored.object.head)
+        let new = version.object.head
+        let copy = stored.object.head
         var found = stored.object
         headETag = version.object.headETag
         let isCopy =

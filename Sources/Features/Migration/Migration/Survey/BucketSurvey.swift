@@ -18,7 +18,10 @@ package struct BucketSurvey: Sendable {
     package init(
         store: any SourceStore, target: SettingsTarget, objects: ObjectService, clocks: any Clocks
     ) {
-        (self.store, self.target, self.objects, self.clocks) = (store, target, objects, clocks)
+        self.store = store
+        self.target = target
+        self.objects = objects
+        self.clocks = clocks
     }
 
     /// - Parameters:
@@ -57,7 +60,8 @@ package struct BucketSurvey: Sendable {
         _ request: MigrationSliceRequest, from cursor: SliceCursor, _ bucket: BucketInfo?,
         _ profile: ErasureProfile?
     ) async throws -> ([MigrationSurveyPage], SliceCursor?) {
-        let (name, after) = (request.bucket, Array(cursor.after))
+        let name = request.bucket
+        let after = Array(cursor.after)
         let wanted = request.source?.concurrency ?? MigrationStart.defaultConcurrency
         let slice = BucketSlice(
             clocks: clocks,
@@ -128,7 +132,8 @@ package struct BucketSurvey: Sendable {
 
     private func quotaLeft(in bucket: BucketInfo) async throws -> BucketQuota? {
         guard let usage = try await objects.usage(of: [bucket]).first else { return nil }
-        let (quota, count) = (usage.quota, usage.objectCount + usage.noncurrentCount)
+        let quota = usage.quota
+        let count = usage.objectCount + usage.noncurrentCount
         var left = BucketQuota()
         if quota.hasBytes { left.bytes = quota.bytes - min(quota.bytes, UInt64(usage.storedBytes)) }
         if quota.hasObjects { left.objects = quota.objects - min(quota.objects, count) }

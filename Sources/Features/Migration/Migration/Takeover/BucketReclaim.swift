@@ -49,7 +49,8 @@ package struct BucketReclaim: Sendable {
     package var seenUntilMs = Int64.max
 
     package init(objects: ObjectService, files: any ReclaimedSource) {
-        (self.objects, self.files) = (objects, files)
+        self.objects = objects
+        self.files = files
     }
 
     /// - Parameter target: Its migration is 0 after the end.
@@ -163,11 +164,15 @@ package struct BucketReclaim: Sendable {
             return .kept("its copy is recorded as damaged: see `dstnode fsck`")
         }
         let verified = VersionPair.all(of: history).compactMap(\.copy)
-        let copies = VersionPair.all(of: try await ImportService(objects).refreshed(history, in: target))
-            .compactMap(\.copy)
+        let copies = VersionPair.all(
+            of: try await ImportService(objects).refreshed(history, in: target)
+        )
+        .compactMap(\.copy)
         guard copies.map(\.origin) == verified.map(\.origin) else { return .pending }
         // Also those that are marked as edited: the end of a migration has dropped their overrides.
-        if mode == .delete, target.migration != 0 { try await ImportService(objects).detach(copies, in: target) }
+        if mode == .delete, target.migration != 0 {
+            try await ImportService(objects).detach(copies, in: target)
+        }
         return .reclaimable
     }
 }

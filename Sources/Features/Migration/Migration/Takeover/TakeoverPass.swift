@@ -29,7 +29,8 @@ package struct TakeoverPass: Sendable {
     func run(
         _ listed: KeyHistory, _ context: ImportContext, copy: (KeyHistory) async throws -> Bool
     ) async throws -> ObjectFailure? {
-        let (objects, target) = (context.objects, context.target)
+        let objects = context.objects
+        let target = context.target
         var history = listed
         if case let orphans = history.orphans, !orphans.isEmpty, keepsCopies() {
             try await ImportService(objects).detach(orphans, in: target)

@@ -59,14 +59,16 @@ struct BucketSlice: Sendable {
             var history = try await keys()
             let deadline = clocks.monotonic.milliseconds + milliseconds
             var done: [(Int, Outcome)] = []
-            var (cursor, count) = (start, 0)
+            var cursor = start
+            var count = 0
             walk: while let current = history {
                 let pairs = VersionPair.all(of: current)
                 let resumed =
                     current.key.elementsEqual(start.key)
                     ? pairs.firstIndex { $0.id == start.id && $0.source?.etag == start.etag } : nil
                 for index in (resumed ?? 0)..<pairs.count {
-                    let (pair, size) = (pairs[index], length(pairs[index]))
+                    let pair = pairs[index]
+                    let size = length(pairs[index])
                     let first = index == resumed ? start.offset : 0
                     for offset in stride(from: first, to: max(1, size), by: stepBytes) {
                         if count >= concurrency, let one = try await group.next() {

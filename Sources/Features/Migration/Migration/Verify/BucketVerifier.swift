@@ -18,7 +18,10 @@ package struct BucketVerifier: Sendable {
         store: any SourceStore, target: SettingsTarget, objects: ObjectService, access: AccessStore,
         clocks: any Clocks
     ) {
-        (self.store, self.target, self.objects, self.clocks) = (store, target, objects, clocks)
+        self.store = store
+        self.target = target
+        self.objects = objects
+        self.clocks = clocks
         sync = SettingsSync(objects: objects, access: access)
     }
 

@@ -24,7 +24,9 @@ package struct CompletenessCheck: Sendable {
     private let listing: PlainListing
 
     package init(_ objects: ObjectService, _ target: BucketImport, _ listing: PlainListing) {
-        (self.objects, self.target, self.listing) = (objects, target, listing)
+        self.objects = objects
+        self.target = target
+        self.listing = listing
     }
 
     package func page(at position: PlainListing.Position) async throws

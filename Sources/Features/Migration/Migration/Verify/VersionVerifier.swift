@@ -27,7 +27,9 @@ struct VersionVerifier: Sendable {
     init(
         _ objects: ObjectService, _ bucket: BucketInfo, source: any ObjectSource, slice: BucketSlice
     ) {
-        (self.objects, self.source, self.slice) = (objects, source, slice)
+        self.objects = objects
+        self.source = source
+        self.slice = slice
         // Reading through would compare the source with itself.
         self.bucket = bucket.local
     }
@@ -136,7 +138,8 @@ struct VersionVerifier: Sendable {
             let name = ProtoVersionName.with { ($0.key, $0.version) = (Data(pair.key), pair.id) }
             return try await ImportService(objects).overrides([name], in: bucket.id) == [true]
         }
-        let stored = try await ImportService(objects).storedVersions(of: pair.key, in: bucket.id).versions
+        let stored = try await ImportService(objects).storedVersions(of: pair.key, in: bucket.id)
+            .versions
         return !stored.contains { $0.version == pair.id && $0.hasOrigin }
     }
 
@@ -208,7 +211,8 @@ struct VersionVerifier: Sendable {
         request.kmsKeys = objects.importKeys
         var stored = try await objects.get(request).body.makeAsyncIterator()
         let download = try await source.read(key, version: version, etag: etag, range: range).body
-        var (ours, equal) = (ByteBuffer(), 0)
+        var ours = ByteBuffer()
+        var equal = 0
         while var theirs = try await download.next() {
             while theirs.readableBytes > 0 {
                 if ours.readableBytes == 0 {

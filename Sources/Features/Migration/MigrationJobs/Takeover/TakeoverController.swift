@@ -52,14 +52,16 @@ struct TakeoverController: Sendable {
     }
 
     private func supervise() async throws {
-        var (retries, served) = (TakeoverLimits.retries, UInt64?.none)
+        var retries = TakeoverLimits.retries
+        var served = UInt64?.none
         while true {
             do {
                 let timeline = context.follower.state.timeline
                 if served != timeline {
                     if served != nil { runner.gate.unreadiness = TakeoverGate.starting }
                     try await prepare(timeline)
-                    (served, runner.gate.unreadiness) = (timeline, nil)
+                    served = timeline
+                    runner.gate.unreadiness = nil
                     if context.holdReason == nil { try await volume.finishRemovals() }
                 }
                 try await volume.noteEnd(of: runner.lastState.migration, context)
@@ -120,7 +122,8 @@ struct TakeoverController: Sendable {
     private func reconcile(with migration: ProtoMigration, timeline: UInt64) async throws {
         let cluster = context.follower.state
         let catalogue = "\(cluster.cluster?.hex ?? "")/\(timeline)"
-        let (record, reclaims) = (volume.record, volume.reclaims)
+        let record = volume.record
+        let reclaims = volume.reclaims
         let isOurs = migration.source.url == url
         let hasBegun =
             isOurs || cluster.bucketsByName.values.contains { $0.migrationOrigin.url == url }
@@ -274,7 +277,8 @@ extension TakeoverVolume {
             try await context.origin(of: name).url == store.url
         else { return nil }
         return BucketImport(
-            bucket: bucket, migration: try await ImportService(context.objects).importingMigration(of: bucket.id),
+            bucket: bucket,
+            migration: try await ImportService(context.objects).importingMigration(of: bucket.id),
             source: store.bucket(name))
     }
 }

@@ -29,7 +29,8 @@ final class VolumeReclaim: Sendable {
     private var context: MigrationContext { runner.context }
 
     init(runner: MigrationRunner, volume: TakeoverVolume) {
-        (self.runner, self.volume) = (runner, volume)
+        self.runner = runner
+        self.volume = volume
     }
 
     var status: ReclaimStatus { shared.withLock { $0 } }
@@ -76,7 +77,8 @@ final class VolumeReclaim: Sendable {
         let timeline = context.follower.state.timeline
         try requireTrustedCluster(timeline)
         let situation = try await situation(of: request)
-        var (machine, findings) = (ReclaimMachine(situation), ReclaimMachine.Findings())
+        var machine = ReclaimMachine(situation)
+        var findings = ReclaimMachine.Findings()
         while let action = machine.next(after: findings) {
             let before = status
             let run = Run(situation: situation, timeline: timeline, mayDelete: machine.isLockedOut)
@@ -178,7 +180,8 @@ final class VolumeReclaim: Sendable {
         guard context.follower.state.nodeWithUnreadableData == nil else {
             throw MigrationFault(.cluster, "copied data is unavailable: see `dstnode status`")
         }
-        let (record, target) = (volume.record, try await volume.target(name, context))
+        let record = volume.record
+        let target = try await volume.target(name, context)
         let isActive = target?.migration == record.migration
         if let target, !isActive, target.migration != 0 || !record.isFinished {
             // Its deletions can be judged once the end is recorded.
@@ -207,7 +210,8 @@ final class VolumeReclaim: Sendable {
             try await remaining.add(
                 target, context.objects, copies: context.follower.state.replicationFactor)
         }
-        let (progress, record) = (try await runner.readState().progress, volume.record)
+        let progress = try await runner.readState().progress
+        let record = volume.record
         let hasFailed = progress.failures > 0 || progress.failedBuckets > 0
         let known: String? = record.problems.values.first ?? record.userProblems.first
         let failure = hasFailed ? "see `dstnode migrate failures`" : remaining.failure ?? known

@@ -78,18 +78,22 @@ package struct AttachmentBody: Sendable {
     package init(policies: String, policyOwner: String, isGroup: Bool) {
         let names = policies.split(separator: ",").map { String($0.drop { $0 == " " }) }
         self.policies = Set(names).filter { !$0.isEmpty }.sorted()
-        (self.policyOwner, self.isGroup) = (policyOwner, isGroup)
+        self.policyOwner = policyOwner
+        self.isGroup = isGroup
     }
 
     package init(_ bytes: [UInt8]) throws {
         try Fields.read(bytes) {
             let names = try $0.take("policies")?.texts() ?? []
-            let (user, group) = (try $0.text("user"), try $0.text("group"))
+            let user = try $0.text("user")
+            let group = try $0.text("group")
             guard !names.isEmpty, let policyOwner = user ?? group, user == nil || group == nil
             else {
                 throw MinIOError.invalidArgument("Name policies, and either a user or a group.")
             }
-            (policies, self.policyOwner, isGroup) = (Set(names).sorted(), policyOwner, user == nil)
+            policies = Set(names).sorted()
+            self.policyOwner = policyOwner
+            isGroup = user == nil
         }
     }
 }
@@ -128,7 +132,8 @@ package struct ServiceAccountBody: Sendable {
             }
             if !removesPolicy { policy = document }
         }
-        let (nameMax, summaryMax) = (MinIOLimits.keyNameBytesMax, MinIOLimits.keySummaryBytesMax)
+        let nameMax = MinIOLimits.keyNameBytesMax
+        let summaryMax = MinIOLimits.keySummaryBytesMax
         guard name?.utf8.count ?? 0 <= nameMax, summary?.utf8.count ?? 0 <= summaryMax,
             name == name?.printable, summary == summary?.printable
         else {

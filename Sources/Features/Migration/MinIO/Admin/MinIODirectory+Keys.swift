@@ -88,10 +88,8 @@ extension MinIODirectory {
         key.isEnabled = body.isEnabled ?? key.isEnabled
         if body.removesPolicy { key.policyRevision = 0 }
         guard let written = body.policy else { return write(key, secret: body.secret) }
-        let (old, source) = (
-            stored.map { String(decoding: $0, as: UTF8.self) },
-            stored.map { Self.text(ofKeyPolicy: $0) }
-        )
+        let old = stored.map { String(decoding: $0, as: UTF8.self) }
+        let source = stored.map { Self.text(ofKeyPolicy: $0) }
         // A policy that is written back keeps its meaning, whichever API or release has stored it.
         if let stored, let source, SourcePolicy.isSame(written, as: source) {
             let corrected = StoredTranslation.corrected(

@@ -212,7 +212,8 @@ extension MinIODirectory {
             part.setDocument(documents[index], source: index == 0 ? policy.text : "", now: now)
             put(part)
         }
-        let (oldIDs, newIDs) = ((old + [canned(name)]).compactMap { $0?.id }, parts.map(\.id))
+        let oldIDs = (old + [canned(name)]).compactMap { $0?.id }
+        let newIDs = parts.map(\.id)
         guard !oldIDs.isEmpty, oldIDs != newIDs else { return }
         func update(_ ids: inout [String]) {
             if ids.contains(where: oldIDs.contains) {

@@ -142,7 +142,8 @@ extension ImportPlanner {
     }
 
     private mutating func addKey(_ id: String, _ source: IAMArchive.Credential, of owner: Owner) {
-        var (losses, remarks) = (owner.losses, owner.remarks)
+        var losses = owner.losses
+        var remarks = owner.remarks
         var key = ImportKey(.with { ($0.id, $0.iamUser) = (id, owner.id) })
         if let policy = source.policy {
             var translation = PolicyTranslation(policy, for: owner.caller)

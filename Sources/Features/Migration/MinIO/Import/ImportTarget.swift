@@ -20,7 +20,8 @@ package struct ImportKey: Equatable, Sendable {
     }
 
     func isEquivalent(to other: Self) -> Bool {
-        let (left, right) = (record, other.record)
+        let left = record
+        let right = other.record
         return secret.utf8.elementsEqual(other.secret.utf8) && policy == other.policy
             && (left.iamUser, left.label, left.isEnabled, left.expiresMs)
                 == (right.iamUser, right.label, right.isEnabled, right.expiresMs)
@@ -89,7 +90,8 @@ package struct ImportTarget: Sendable {
 
     /// Why the access key cannot be created; `nil` if it can.
     func refusalReason(forKey id: String, secret: String) -> String? {
-        let (ids, secrets) = (MinIOLimits.accessKeyBytes, MinIOLimits.secretBytes)
+        let ids = MinIOLimits.accessKeyBytes
+        let secrets = MinIOLimits.secretBytes
         guard ids.contains(id.utf8.count), id == id.printable, !id.contains(","),
             secrets.contains(secret.utf8.count)
         else {

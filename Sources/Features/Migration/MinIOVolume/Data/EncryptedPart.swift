@@ -38,7 +38,8 @@ final class EncryptedPart: ByteRanges {
         let bytes = try stored.read(
             min(left, Self.payloadBytes) + Self.overhead,
             at: number * (Self.payloadBytes + Self.overhead))
-        let (header, encrypted) = (Array(bytes.prefix(4)), Array(bytes.dropFirst(16)))
+        let header = Array(bytes.prefix(4))
+        let encrypted = Array(bytes.dropFirst(16))
         var nonce = Array(bytes.dropFirst(4).prefix(12))
         for index in 0..<4 { nonce[8 + index] ^= UInt8(truncatingIfNeeded: number >> (8 * index)) }
         guard header[0] == 0x20, header[1] <= 1, (nonce[0] >= 0x80) == (left <= Self.payloadBytes)
