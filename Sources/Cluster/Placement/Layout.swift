@@ -7,7 +7,7 @@ package struct LayoutNode: Hashable, Sendable {
     /// Nodes of a zone with the same value fail together. If empty, the node is its own machine.
     package let machine: String
     package let capacityBytes: UInt64
-    /// The bytes that chunks may occupy on its disk (``DiskUse/roomBytes``).
+    /// The bytes that chunks may occupy on its disk (``DiskUse/usableBytes``).
     package let usableBytes: UInt64
     /// The bytes that chunks occupy now; `nil` if unknown.
     package let usedBytes: UInt64?

@@ -5,7 +5,7 @@ import SQLite
 /// store: an entry must have the same effect on every replica, even while they run different
 /// releases.
 ///
-/// The active version is part of the store's content (``CatalogueStore/rules``), so all replicas
+/// The active version is part of the store's content (``CatalogueStore/featureVersion``), so all replicas
 /// switch to the next one at the same entry. To add one, see <doc:ChangingCommands>.
 ///
 /// - 2: a node that is marked lost while draining resumes the drain when it rejoins.

@@ -2,7 +2,7 @@ import Core
 import Synchronization
 
 /// The storage nodes on which a request of this gateway has just failed. Reads and writes prefer
-/// other nodes for ``ObjectStoreLimits/avoidance``, which bridges the time until the cluster's
+/// other nodes for ``ObjectStoreLimits/avoidanceDuration``, which bridges the time until the cluster's
 /// health state shows the failure.
 final class AvoidedNodes: Sendable {
     // Expiry times in monotonic milliseconds. At most one entry per storage node.

@@ -227,7 +227,7 @@ private struct SendBuffers {
 }
 
 /// Chooses a chunk's length from the client's upload speed. A partition cannot move while a chunk
-/// is being written to it, so each chunk must finish well within ``ObjectStoreLimits/chunkWrite``.
+/// is being written to it, so each chunk must finish well within ``ObjectStoreLimits/chunkWriteTimeout``.
 struct ChunkPace: Hashable, Sendable {
     let bytes: Int
     let milliseconds: UInt64

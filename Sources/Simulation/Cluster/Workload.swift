@@ -1,7 +1,7 @@
 import Core
 import ObjectStore
 
-/// Clients with buckets and a model of their own, which run beside ``WorldClients``.
+/// Clients with buckets and a model of their own, which run beside ``SimulatedClients``.
 protocol Workload: AnyObject, Sendable {
     var time: SimulatedTime { get }
     var clocks: SimulatedClocks { get }

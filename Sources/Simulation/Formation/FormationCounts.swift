@@ -1,4 +1,4 @@
-/// The counts of events in ``FormationWorld`` runs.
+/// The counts of events in ``FormationSimulation`` runs.
 package struct FormationCounts: ComponentCounts {
     package var proposals = 0
     package var acceptances = 0

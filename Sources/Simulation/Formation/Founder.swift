@@ -1,7 +1,7 @@
 import Coordinator
 import Core
 
-/// One coordinator in a ``FormationWorld``: its core, its disk and the state of its shell.
+/// One coordinator in a ``FormationSimulation``: its core, its disk and the state of its shell.
 struct Founder {
     private(set) var me: FormationProposal.Member
     let policy: FormationCore.Policy

@@ -1,4 +1,4 @@
-/// The counts of events in ``RaftWorld`` runs.
+/// The counts of events in ``RaftSimulation`` runs.
 package struct RaftCounts: ComponentCounts {
     package var elections = 0
     package var commits = 0

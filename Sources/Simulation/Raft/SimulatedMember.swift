@@ -2,7 +2,7 @@ import Core
 import DequeModule
 import Raft
 
-/// One member in a ``RaftWorld``: the Raft core, its shell's memory, its disk and its clock.
+/// One member in a ``RaftSimulation``: the Raft core, its shell's memory, its disk and its clock.
 struct SimulatedMember {
     let id: NodeID
     /// `nil` while the process is down.

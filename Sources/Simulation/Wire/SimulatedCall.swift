@@ -2,7 +2,7 @@ import Core
 import NIOCore
 import Wire
 
-/// One call in a ``WireWorld``: the plan for both sides, and the checks of its outcome.
+/// One call in a ``WireSimulation``: the plan for both sides, and the checks of its outcome.
 ///
 /// `@unchecked Sendable`: confined to the simulation's thread.
 final class SimulatedCall: @unchecked Sendable {
@@ -134,7 +134,7 @@ extension WireError {
     }
 }
 
-/// The record of all calls in a ``WireWorld`` run.
+/// The record of all calls in a ``WireSimulation`` run.
 ///
 /// `@unchecked Sendable`: confined to the simulation's thread.
 final class WireLedger: @unchecked Sendable {

@@ -1,4 +1,4 @@
-/// The counts of events in ``WireWorld`` runs.
+/// The counts of events in ``WireSimulation`` runs.
 package struct WireCounts: ComponentCounts {
     package var answered = 0
     package var refused = 0

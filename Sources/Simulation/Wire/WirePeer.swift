@@ -3,7 +3,7 @@ import Logging
 import NIOCore
 import Wire
 
-/// A node in a ``WireWorld``, which makes and serves calls, and can crash and restart.
+/// A node in a ``WireSimulation``, which makes and serves calls, and can crash and restart.
 ///
 /// `@unchecked Sendable`: confined to the simulation's thread.
 final class WirePeer: @unchecked Sendable {

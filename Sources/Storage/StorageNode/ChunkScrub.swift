@@ -7,8 +7,8 @@ import SQLite
 /// The scrub: reads every local copy in id order, verifies its checksums and has corrupt ones
 /// replaced. It finds corruption in rarely read chunks while their other copies are still good.
 ///
-/// A scheduled round is spread over ``StorageNode/Care/scrubInterval``; a requested one runs at
-/// ``StorageNode/Care/scrubBytesPerSecond``. Both read a piece of one chunk at a time.
+/// A scheduled round is spread over ``StorageNode/CheckSchedule/scrubInterval``; a requested one runs at
+/// ``StorageNode/CheckSchedule/scrubBytesPerSecond``. Both read a piece of one chunk at a time.
 struct ChunkScrub: Sendable {
     let store: ChunkStore
     let corrupt: CorruptChunks

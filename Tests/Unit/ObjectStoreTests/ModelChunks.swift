@@ -65,7 +65,7 @@ final class ModelChunks: ChunkClient {
         state.withLock { Set($0.nodes.values.flatMap(\.chunks.keys)).count }
     }
 
-    // MARK: ChunkDoor
+    // MARK: ChunkClient
 
     func write(
         _ request: ChunkWriteRequest, to node: NodeID,

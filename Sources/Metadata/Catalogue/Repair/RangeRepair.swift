@@ -8,7 +8,7 @@ import SQLite
 /// A lost row leaves its body or its chunk references behind. An older source's row is taken only
 /// if it references such an *unclaimed* body, so no deleted or replaced content returns.
 ///
-/// 1. ``init(of:from:into:rules:now:)``
+/// 1. ``init(of:from:into:buckets:featureVersion:now:)``
 /// 2. ``offer(backupAt:)``; ``offer(command:)``, newest first; ``offer(_:)``
 /// 3. ``finish(note:)``
 package final class RangeRepair {

@@ -4,7 +4,7 @@ import ObjectStore
 import Synchronization
 import Wire
 
-/// Passes the bytes of one ``ChunkDoor/fetch(_:from:onDone:)`` to its receiver, or collects them.
+/// Passes the bytes of one ``ChunkClient/fetch(_:from:onDone:)`` to its receiver, or collects them.
 final class RemoteChunkFetch: ChunkFetch {
     private struct State {
         var onDone: (@Sendable (ChunkFetchReply) -> Void)?

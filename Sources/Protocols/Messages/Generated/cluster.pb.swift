@@ -210,7 +210,7 @@ package nonisolated struct ProtoQueryReply: Sendable {
 
   package var leader: Data = Data()
 
-  /// a serialized RangeAnswer or SystemAnswer
+  /// a serialized RangeResponse or SystemResponse
   package var response: Data = Data()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
