@@ -55,6 +55,9 @@ package struct Ballast: Sendable {
         } while (try? await clocks.tick(every: Self.retryPause)) != nil
     }
 
+    /// Creates the file only if as much space again stays free.
+    ///
+    /// - Returns: Whether the file exists with the right size.
     private func createIfSpaceAllows() throws(DiskError) -> Bool {
         if size == bytes { return true }
         guard freeBytes >= 2 * bytes else { return false }

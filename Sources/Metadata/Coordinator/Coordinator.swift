@@ -19,8 +19,8 @@ package final class Coordinator: Service {
         package var directory: String
         package var policy: FormationCore.Policy
         package var settings: NodeSettings
-        /// The `ERASURE_CODING` setting, if any. `dstnode status` notes when it differs from the
-        /// cluster's profile.
+        /// The `ERASURE_CODING` setting, if any: the erasure code for a new cluster.
+        /// `dstnode status` notes when it differs from the one that the cluster uses.
         package var erasureCoding: ErasureSetting?
         /// The keys that encrypt the secrets of access keys. Gateways that join with a token
         /// receive them.
@@ -34,7 +34,7 @@ package final class Coordinator: Service {
         /// Whether a storage node and a gateway run in the same process.
         package var isAllInOne = false
         /// The machine name and disk path in this node's catalogue record. Both are empty without
-        /// `DATA_PATHS`.
+        /// `DATA_PATHS`, the setting by which one process runs on several disks.
         package var machine = ""
         package var disk = ""
 
@@ -65,13 +65,15 @@ package final class Coordinator: Service {
         /// Returns the current problems with discovery or the certificate. Every heartbeat reports
         /// them.
         package var problems: @Sendable () -> [String] = { [] }
-        /// Whether disks of this process are still starting. The first cluster map waits for them.
+        /// Whether storage nodes in this process (one per disk) are still starting. The first
+        /// assignment of partitions waits for them.
         package var awaitsDisks: @Sendable () -> Bool = { false }
         /// Called when the cluster has become idle.
         package var onIdle: @Sendable () -> Void = {}
         /// Called once the cluster id is known, before any request is served. The id is stored in
         /// `node.json` and sent in all later handshakes.
         package var onClusterKnown: @Sendable (ClusterID) throws -> Void
+        /// Opens this node's Raft log and replicas, once it belongs to a cluster.
         package var openConsensus:
             @Sendable (FormationProposal, any ConsensusObserver) async throws ->
                 any RunningConsensus
@@ -101,10 +103,13 @@ package final class Coordinator: Service {
     let configuration: Configuration
     let dependencies: Dependencies
     private let formation: Formation
+    /// Long-polls the system range's leader for the cluster state and each node's liveness. It is
+    /// unrelated to the Raft follower role.
     let follower: ClusterFollower
     let probes: CoordinatorProbes
     /// When a pending promotion to voter first became the only reason for not being ready.
     private let promotionAwaitedSince = Mutex<MonotonicTime?>(nil)
+    /// The host of the Raft groups; `nil` until this node is in a cluster and has opened them.
     let running = Mutex<(any RunningConsensus)?>(nil)
     private let heartbeats = Mutex<Heartbeats?>(nil)
     private let census = Mutex<CensusService?>(nil)
@@ -163,8 +168,8 @@ package final class Coordinator: Service {
             me: configuration.me.node, coordinators: probes.coordinators(of: follower.state),
             expectedCount: configuration.policy.expectedCount)
         var pending: RangeID?
-        // Skip a damaged or suspended range of which this node is the only voter: the other ranges
-        // can still serve, and no other node could serve this one.
+        // Skip a range whose replica is damaged or has stopped applying entries, if this node is
+        // its only voter: the other ranges can still serve, and no other node could serve this one.
         for range in consensus.ranges
         where consensus.health(of: range).isTrusted || !consensus.isOnlyVoter(of: range) {
             let group = await consensus.state(of: range)
@@ -187,8 +192,8 @@ package final class Coordinator: Service {
     /// Prepares for the termination of this machine. From here on, every heartbeat announces the
     /// departure, and this node hands over its leaderships.
     ///
-    /// Call it again while ``departureBlocker`` reports that this node leads: it may have won an election
-    /// since.
+    /// Call it again while ``departureBlocker()`` reports that this node leads: it may have won an
+    /// election since.
     package func depart() async {
         isDeparting.store(true, ordering: .relaxed)
         let departure = Departure(
@@ -232,8 +237,8 @@ package final class Coordinator: Service {
     /// stale.
     package var clusterState: ClusterState? { follower.isFresh ? follower.state : nil }
 
-    /// The census totals of every data range, from this node's replicas. Empty while they are
-    /// unknown.
+    /// The totals of each data range's census (the check that every referenced chunk is on its
+    /// replica nodes), from this node's replicas. Empty while they are unknown.
     package var censusTotals: [ProtoCensusStatus] { census.withLock { $0 }?.totals ?? [] }
 
     package var moveCounts: MoveCounts { backlog.moveCounts }
@@ -268,6 +273,9 @@ package final class Coordinator: Service {
         try await serve(proposal, consensus, leadership)
     }
 
+    /// Runs the Raft groups, heartbeats and background jobs until shutdown. They share the mirror,
+    /// an in-memory copy of the system range, and `changed`, which wakes the other nodes' long
+    /// polls when the mirror or a node's liveness changes.
     private func serve(
         _ proposal: FormationProposal, _ consensus: any RunningConsensus,
         _ leadership: LeadershipRelay
@@ -341,6 +349,8 @@ package final class Coordinator: Service {
         }
     }
 
+    /// The status for this node's next heartbeat. `dstnode status` shows its problems, and its
+    /// notes as mere information.
     private func report(of services: CoordinatorServices) -> Heartbeats.Report {
         var report = Heartbeats.Report(
             problems: dependencies.problems() + services.comparison.problems)
@@ -350,6 +360,7 @@ package final class Coordinator: Service {
         }
         if let problem = services.stalls?.problem { report.problems.append(problem) }
         report.notes += services.comparison.checksums.notes
+        // For a coordinator, this flag announces its departure.
         report.refusesWrites = isDeparting.load(ordering: .relaxed)
         let consensus = running.withLock { $0 }
         report.omitsMachine =
@@ -375,7 +386,9 @@ package final class Coordinator: Service {
         }
     }
 
-    /// Must run before any handshake in which this node claims to belong to the cluster.
+    /// Adopts the cluster's incarnation, a number that each restore raises to shut out the old
+    /// coordinators. Must run before any handshake in which this node claims to belong to the
+    /// cluster.
     private func adoptIncarnation(of proposal: FormationProposal?) {
         dependencies.pool.incarnation.raise(to: proposal?.incarnation ?? 0)
         dependencies.server.incarnation.raise(to: proposal?.incarnation ?? 0)
@@ -426,12 +439,14 @@ package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     var eventLoop: any EventLoop { get }
     /// The threads that read and apply, each with its group if it serves only one.
     var threads: [(thread: DiskThread, range: RangeID?)] { get }
-    /// ``DiskThread/progress`` of the Raft log.
+    /// A number that changes with each finished job of the Raft log's thread; `nil` while that
+    /// thread has no work.
     var logProgress: UInt64? { get }
     /// The same for the thread that applies a group's entries.
     func applyProgress(of range: RangeID) -> UInt64?
+    /// How long recent syncs of the Raft log took.
     var syncTime: SyncTime { get }
-    /// Whether leadership was transferred recently because of the log's disk.
+    /// Whether this node recently transferred leadership because its Raft log's disk was slow.
     var isLogSlow: Bool { get }
     /// Replaces the set of ranges whose leadership this node leaves to other voters. Call it every
     /// second.

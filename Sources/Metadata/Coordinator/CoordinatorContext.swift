@@ -11,10 +11,12 @@ struct CoordinatorContext: Sendable {
     /// The node's data directory.
     let directory: String
     let consensus: any RunningConsensus
-    /// This node's view of the system range: nodes, buckets and the cluster map.
+    /// This node's in-memory copy of the system range: nodes, buckets, keys and the cluster map.
     let mirror: SystemMirror
-    /// Watches the system range's leader, which also reports each node's liveness.
+    /// Long-polls the system range's leader for the cluster state and each node's liveness. It is
+    /// unrelated to the Raft follower role.
     let follower: ClusterFollower
+    /// The RPC connections to other nodes.
     let pool: WirePool
     let clocks: any Clocks
     let logger: Logger

@@ -13,16 +13,27 @@ struct CoordinatorJobs: Sendable {
     let configuration: Coordinator.Configuration
     let dependencies: Coordinator.Dependencies
     let consensus: any Consensus
+    /// This node's in-memory copy of the system range: nodes, buckets, keys and the cluster map.
     let mirror: SystemMirror
     let nodeController: NodeController
+    /// The failure detector among coordinators.
     let probes: CoordinatorProbes
+    /// The founders and the settings with which the cluster was formed.
     let proposal: FormationProposal
+    /// Raised when the mirror or a node's liveness changes. It wakes the other nodes' long polls.
     let changed: ChangeSignal
+    /// Reports applied entries and leadership changes of this node's Raft groups.
     let leadership: LeadershipRelay
+    /// The unreachable nodes that block partition moves, published for `dstnode status`.
     let blockers: MoveBlockers
+    /// The outstanding repairs and moves, published for metrics and `dstnode repair status`.
     let backlog: RepairBacklog
+    /// The request handlers. Some have loops of their own, and the jobs that delete data use their
+    /// `witnesses` to have a second catalogue replica confirm each deletion.
     let services: CoordinatorServices
+    /// The dependencies that the jobs share with those handlers.
     let context: CoordinatorContext
+    /// The progress of S3 lifecycle rules, published for metrics.
     let lifecycle: LifecycleProgress
     /// Clocks whose polling intervals adapt to the cluster's activity (see `Pace`).
     let paced: PacedClocks
@@ -42,6 +53,7 @@ struct CoordinatorJobs: Sendable {
             expectedCount: configuration.policy.expectedCount, clocks: dependencies.clocks,
             paced: paced,
             logger: dependencies.logger)
+        // Refreshes the mirror whenever the system range applies entries.
         let mirrorController = MirrorController(
             mirror: mirror, nodes: nodeController, changed: changed, leadership: leadership,
             clocks: dependencies.clocks, logger: dependencies.logger)
@@ -93,6 +105,7 @@ struct CoordinatorJobs: Sendable {
             clocks: paced, logger: dependencies.logger)
     }
 
+    /// The loop that detects failed nodes, initializes a new cluster and sets the polling pace.
     private func tick() async throws {
         var pace = Pace(now: dependencies.clocks.monotonic)
         while !Task.isCancelled {
@@ -122,6 +135,8 @@ struct CoordinatorJobs: Sendable {
     }
 
     /// Whether the cluster is healthy and no partition is moving, so that polling may slow down.
+    /// `context.follower` has the state received from the system range's leader, and a default
+    /// `ReplicaHealth()` means that a local replica has no known problem.
     private var isQuiescent: Bool {
         get async {
             guard context.follower.isFresh, context.follower.state.areAllMembersUp,
@@ -172,10 +187,12 @@ struct CoordinatorJobs: Sendable {
     }
 }
 
-/// Passes apply and leadership events from the Raft host to `MirrorController`. Events are coalesced:
-/// one wake-up covers everything that has happened since the last.
+/// Passes apply and leadership events from the Raft host to `MirrorController`, which refreshes
+/// this node's in-memory copy of the system range. Events are coalesced: one wake-up covers
+/// everything that has happened since the last.
 final class LeadershipRelay: ConsensusObserver {
     private struct Pending {
+        /// Initially `true`, so that the system range is read once at startup.
         var isApplied = true
         var ledTerm: UInt64?
         var takeCount: UInt64 = 0

@@ -4,12 +4,13 @@ import RaftLog
 import Wire
 
 /// The limits and timeouts of the coordinator's services and background jobs. ``check()`` asserts
-/// how they relate. `ProcessOverrides.limit(_:tight:)` returns its first argument, except in tests that
-/// force small limits.
+/// how they relate. `ProcessOverrides.limit(_:tight:)` returns its first argument, except in tests
+/// that force small limits.
 package enum CoordinatorLimits {
     /// How long a new node waits for a previous node with the same name and address to count as
     /// down.
     static let replacementMilliseconds: UInt64 = 60_000
+    /// The most coordinators that form a new cluster together.
     package static let foundersMax = 7
     package static let rangeCountMax = 256
     /// The most watches (long polls) that wait at a time. Further ones get an immediate response.
@@ -51,9 +52,10 @@ package enum CoordinatorLimits {
     package static let progressMilliseconds: UInt64 = 300_000
     /// How often the planner samples the disk usage of the storage nodes.
     package static let diskSampleMilliseconds: UInt64 = 10_000
-    /// The garbage and repair rows that one round processes in one range.
+    /// The rows of the garbage queue that one query reads from a range.
     package static var garbageRowsPerPage: Int { ProcessOverrides.limit(500, tight: 2) }
     package static let garbagePagesPerRound = 4
+    /// The rows of the repair queue that one query reads from a range.
     package static var repairRowsPerPage: Int { ProcessOverrides.limit(1_000, tight: 2) }
     /// Pages of a range's repair queue that one pass orders by urgency: about 10 MiB of memory.
     package static var repairPagesPerPass: Int { ProcessOverrides.limit(128, tight: 1) }
@@ -67,6 +69,7 @@ package enum CoordinatorLimits {
     static let repairReloadMilliseconds: UInt64 = 30_000
     /// The pause after a repair pass, for each 1,000 rows that it could not repair.
     static let repairRestMilliseconds = 200
+    /// The bucket fences (records that close a bucket being deleted) that one round processes.
     package static let fencesPerRound = 100
     /// The open multipart uploads that one round examines in one range.
     package static var uploadsPerRound: Int { ProcessOverrides.limit(500, tight: 2) }
@@ -78,7 +81,8 @@ package enum CoordinatorLimits {
     static let lifecycleAbortsInFlight = 32
     /// After this time, lifecycle turns to the next bucket.
     static let lifecycleTurnMilliseconds: Int64 = 2_000
-    /// Rows from before feature version 3 that one command adds to their buckets' usage.
+    /// Rows that one command adds to their buckets' usage counters. Only rows written before
+    /// feature version 3 are not counted yet.
     static var usageRowsPerRound: Int { ProcessOverrides.limit(2_000, tight: 20) }
     /// Chunks in one request to delete (see chunk.proto).
     package static var chunksPerDelete: Int { ProcessOverrides.limit(1_000, tight: 1) }

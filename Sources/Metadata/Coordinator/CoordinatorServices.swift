@@ -8,21 +8,30 @@ import Wire
 /// Raft groups add their own routes.
 struct CoordinatorServices: Sendable {
     let upgrade: UpgradeController
+    /// Detects a catalogue that has lost committed entries, as after a restore from an old disk.
     let rollback: RollbackDetector
     let backups: BackupService
+    /// Checks that every referenced chunk is on its replica nodes.
     let census: CensusService
+    /// Compares the coordinators' replicas of each range, to find silent corruption.
     let comparison: CatalogueComparison
     let disk: CatalogueDiskReport
+    /// Has a second catalogue replica confirm the leader's response before data is deleted.
     let witnesses: Witnesses
     let repairStatus: RepairStatusService
-    /// `nil` in simulations.
+    /// Detects hung threads and moves leadership away from them. `nil` in simulations.
     let stalls: StallMonitor?
     private let context: CoordinatorContext
     let heartbeats: HeartbeatService
+    /// Serves the long polls by which all nodes follow the system range.
     let watch: WatchService
     private let status: StatusService
+    /// Tells storage nodes which of their chunks are unreferenced and may be deleted.
     private let sweep: SweepService
 
+    /// - Parameters:
+    ///   - changed: Raised when the system range or a node's liveness changes.
+    ///   - blockers: The unreachable nodes that block partition moves, for the status.
     init(
         _ context: CoordinatorContext, configuration: Coordinator.Configuration,
         proposal: FormationProposal, nodeController: NodeController, changed: ChangeSignal,
@@ -110,6 +119,7 @@ struct CoordinatorServices: Sendable {
         if let refusal = context.consensus.refusal(of: range, seenIndex: request.seenIndex) {
             return .with { ($0.status, $0.leader) = refusal.statusAndLeader }
         }
+        // A hold is a cluster-wide pause of all background deletion.
         guard context.mirror.allowsDeletion else {
             throw WireFailure(.unavailable, "the cluster is on hold")
         }
@@ -129,7 +139,8 @@ struct CoordinatorServices: Sendable {
             await disk.describe(in: &reply)
         }
         guard reply.isSystemLeader else {
-            // Without a leader, no heartbeat delivers these.
+            // The leader normally reports these problems, from this node's heartbeats. Add them
+            // here too, since there may be no leader.
             reply.problems += [slowDiskNote, stalls?.problem].compactMap { $0 }.map { text in
                 .with { ($0.node, $0.text) = (context.me.data, text) }
             }
@@ -149,6 +160,7 @@ struct ControlService: Sendable {
     let rollback: RollbackDetector
 
     func handle(_ request: ProtoControlRequest) async throws -> ProtoControlReply {
+        // Only the system range's leader has an upgrade status.
         guard await upgrade.status() != nil else {
             let leader = await consensus.state(of: .system)?.leader
             return .with {

@@ -10,8 +10,10 @@ struct StatusService: Sendable {
     let me: NodeID
     let proposal: FormationProposal
     let consensus: any Consensus
+    /// This node's in-memory copy of the system range.
     let mirror: SystemMirror
     let nodes: NodeController
+    /// The unreachable nodes that block partition moves.
     let blockers: MoveBlockers
     let clocks: any Clocks
 
@@ -96,6 +98,8 @@ struct StatusService: Sendable {
         }
         group.objectCount = usage.objectCount
         group.objectBytes = usage.objectBytes
+        // Writes cannot reference chunks created before the sweep fence, a cut-off time. Report how
+        // far it is ahead of this node's clock.
         group.fenceAheadS = UInt32(
             clamping: Int64(usage.sweepFenceS) - clocks.wall.milliseconds / 1000)
         guard usage.repairCount > 0, consensus.isLeader(range) else { return }
@@ -116,6 +120,7 @@ struct StatusService: Sendable {
         }
     }
 
+    /// The system range's state from the local replica, without access keys, buckets and users.
     private func localState(nodesOnly: Bool = false) async throws -> ProtoChanges {
         let query = ProtoSystemQuery.with { $0.getChanges.nodesOnly = nodesOnly }
         let bytes = try await consensus.localQuery(.system, try query.serializedBytes())

@@ -7,7 +7,8 @@ import Wire
 
 /// Forms a new cluster or finds one to join, by doing the I/O for the ``FormationCore`` state
 /// machine. It probes the coordinators that discovery finds, persists the formation record, and
-/// sends and serves the formation RPCs.
+/// sends and serves the formation RPCs. A cluster is identified by the ``FormationProposal`` that
+/// its founders accepted.
 ///
 /// Formation is rare and short, so an actor is fast enough. The record is written without leaving
 /// the actor, so that no peer ever learns of a state that is not on stable storage.
@@ -175,8 +176,8 @@ package actor Formation {
             return await group.reduce(into: []) { $0.append($1) }
         }
         refusals = [:]
-        // This node joins the first formed peer that it sees. After a restore, skip peers with an
-        // older incarnation, which belong to the superseded cluster.
+        // This node joins the first formed peer that it sees. Skip peers with an older incarnation
+        // (a number that each restore raises): they belong to the superseded cluster.
         let newest = responses.map { $0.reply?.proposal.incarnation ?? 0 }.max() ?? 0
         for response in responses {
             if response.reply?.phase == .formed, response.reply?.proposal.incarnation != newest {

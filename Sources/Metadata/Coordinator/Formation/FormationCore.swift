@@ -197,9 +197,10 @@ package struct FormationCore: Equatable, Sendable {
             + proposal.members.filter { $0.node != me.node }.map { .decide(to: $0, proposal) }
     }
 
-    /// Handles the proposer's decision. `isTaken` is whether this node belongs to that cluster.
-    package mutating func handleDecision(_ proposal: FormationProposal) -> (isTaken: Bool, [Action])
-    {
+    /// Handles the proposer's decision. `isAccepted` is whether this node belongs to that cluster.
+    package mutating func handleDecision(_ proposal: FormationProposal) -> (
+        isAccepted: Bool, actions: [Action]
+    ) {
         switch record.phase {
         case .accepted(let held) where held.id == proposal.id: return (true, form(held))
         case .formed(let held): return (held.id == proposal.id, [])
@@ -262,6 +263,7 @@ package struct FormationCore: Equatable, Sendable {
             .map { .withdraw(from: $0, proposal) }
     }
 
+    /// Releases this node from the proposal that it accepted, if its proposer has withdrawn it.
     private mutating func withdrawn(
         _ id: CommandID, by list: [CommandID], of proposer: NodeID
     ) -> [Action] {

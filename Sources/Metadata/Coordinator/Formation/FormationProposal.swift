@@ -25,7 +25,7 @@ package struct FormationProposal: Equatable, Sendable, Codable {
         package var replicationFactor: Int
         package var rangeCount: Int
         package var repairDelayMilliseconds: Int64
-        /// The `ERASURE_CODING` setting; `nil` if it is off.
+        /// The erasure code for the new cluster (`ERASURE_CODING`); `nil` if it is off.
         package var erasureCoding: String?
 
         package init(
@@ -75,6 +75,7 @@ package struct FormationProposal: Equatable, Sendable, Codable {
 /// A coordinator's formation state, which is kept on stable storage across restarts.
 package struct FormationRecord: Equatable, Sendable, Codable {
     package enum Phase: Equatable, Sendable, Codable {
+        /// This node belongs to no cluster and is bound to no proposal.
         case blank
         /// This node has made and accepted the proposal. Only it may decide or withdraw it.
         case proposing(FormationProposal)

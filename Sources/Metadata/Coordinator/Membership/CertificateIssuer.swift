@@ -11,8 +11,10 @@ import Wire
 /// issues them, so that a token just revoked or a node just removed is refused.
 struct CertificateIssuer: Sendable {
     let consensus: any Consensus
+    /// This node's in-memory copy of the system range.
     let mirror: SystemMirror
     let certificates: NodeCertificates
+    /// The keys that encrypt the secrets of access keys. Only gateways receive them.
     let secretEncryptionKeys: [[UInt8]]
     let cluster: ClusterID
     let clocks: any Clocks

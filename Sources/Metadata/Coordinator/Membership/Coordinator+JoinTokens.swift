@@ -12,12 +12,14 @@ extension Coordinator {
         package let description: String
     }
 
+    /// Whether this node leads the system range and has received the state of an initialized
+    /// cluster.
     package var leadsSystemRange: Bool {
         running.withLock { $0 }?.isLeader(.system) == true && follower.state.cluster != nil
     }
 
-    /// - Returns: `nil` for a token that is unknown, revoked, or names another certificate
-    ///   authority than the current one.
+    /// - Returns: When the token expires; `nil` if it is unknown, revoked, or names another
+    ///   certificate authority than the current one.
     package func expiry(of token: JoinToken) async throws -> WallTime? {
         guard token.fingerprint == dependencies.certificates.fingerprint else { return nil }
         let query = try ProtoSystemQuery.with { $0.getJoinToken.id = Data(token.id) }

@@ -12,6 +12,7 @@ extension Coordinator {
             guard let group = await consensus.state(of: range) else {
                 return "\(range) has no known leader"
             }
+            // `follower.state` is the cluster state received from the system range's leader.
             let blocker = follower.state.coordinatorLaunchBlocker(
                 voters: group.voters, expectedCount: configuration.policy.expectedCount)
             if let blocker { return "\(range): \(blocker)" }

@@ -2,9 +2,13 @@ import ClusterView
 import Core
 
 /// Checks of whether the catalogue could tolerate stopping a coordinator, as in a rolling restart.
+///
+/// `follower` is not a Raft follower: it long-polls the system range's leader for the cluster state
+/// and each node's liveness.
 extension Coordinator {
-    /// Why the cluster does not count on this ready coordinator yet. `nil` once the others know
-    /// that it has caught up, and can therefore hand over leadership to it when they stop.
+    /// Why it is too early to stop another coordinator, although this one passes its readiness
+    /// check (``unreadiness()``). `nil` once the leader lists this one as up and caught up, so that
+    /// the others can hand over leadership to it when they stop.
     package var redundancyBlocker: String? {
         follower.state.rejoinBlocker(of: configuration.me.node)
     }

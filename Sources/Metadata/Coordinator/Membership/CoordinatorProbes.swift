@@ -8,13 +8,14 @@ import Wire
 /// A fast failure detector among coordinators, for `VoterController` and `GroupReadiness`.
 ///
 /// Every coordinator probes the others, whether it leads or not. A new leader therefore knows at
-/// once that its predecessor is down, and a standby knows when a voter is missing. Heartbeats would
-/// take ten seconds to show either, and that count restarts after each election.
+/// once that its predecessor is down, and a standby (a Raft learner) knows when a voter is missing.
+/// Heartbeats would take ten seconds to show either, and that count restarts after each election.
 final class CoordinatorProbes: Sendable {
     static let deadline = TimeAmount.seconds(1)
 
     private let me: NodeID
     private let pool: WirePool
+    /// Receives each node's liveness from the system range's leader; not a Raft follower.
     private let follower: ClusterFollower
     private let history = Mutex(ProbeHistory())
 

@@ -9,7 +9,7 @@ struct Departure {
     /// `refusesWrites` to announce that it is departing.
     let liveness: [NodeID: ClusterState.Liveness]
 
-    /// The nodes that the cluster can count on after this one has left.
+    /// The nodes that stay up and caught up after this one has left (see `stays`).
     var staying: Set<NodeID> { Set(liveness.keys.filter { $0 != me && stays($0) }) }
 
     /// - Returns: Why terminating this node now would stall the cluster or lose data, or `nil` if
@@ -37,8 +37,9 @@ struct Departure {
             + "which is not a quorum"
     }
 
-    /// Whether `node` can be counted on after this one has left. A node that is catching up cannot:
-    /// it lacks the latest writes, of which this node may have the only other copy.
+    /// Whether `node` will still contribute to a quorum after this one has left. A node that is
+    /// catching up does not count: it lacks the latest writes, of which this node may have the only
+    /// other copy.
     ///
     /// If several coordinators depart at once, the one with the lowest id leaves first, and the
     /// others stay until it is replaced. A node that was cleared to leave has sent its shutdown

@@ -1,8 +1,9 @@
 import ClusterView
 import Core
 
-/// Decides what happens when a storage node first registers as a disk of a machine with
-/// `DATA_PATHS` (decision 50). `NodeController` carries out the result. Pure.
+/// Decides what happens when a storage node first registers as a disk of a machine. With the
+/// `DATA_PATHS` setting, one process runs a storage node for each of its disks (decision 50).
+/// `NodeController` carries out the result. Pure.
 enum DiskClaim: Equatable {
     /// The disk is accepted. It replaces these disks, which are down and had the same path, so they
     /// are marked lost at once.
@@ -21,6 +22,7 @@ enum DiskClaim: Equatable {
         let siblings = state.nodes(of: .storage).filter {
             $0.machine == node.machine && ($0.isMember || $0.membership == .draining)
         }
+        // `isReported` is required because a new leader assumes at first that every node is up.
         let rival = siblings.first {
             $0.address != node.address && liveness[$0.id]?.state == .up
                 && liveness[$0.id]?.isReported == true

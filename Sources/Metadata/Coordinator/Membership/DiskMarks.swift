@@ -35,7 +35,8 @@ actor DiskMarks {
         return highest
     }
 
-    /// Stores the marks that have risen, so that the next leader has them.
+    /// Stores the marks that have risen, so that the next leader has them. Before feature version 3
+    /// the catalogue cannot store them, and they stay in memory only.
     func flush() async {
         let consensus = context.consensus
         let known = context.mirror.state.nodes

@@ -2,17 +2,20 @@ import ClusterView
 import Core
 import Messages
 
-/// The system leader's part in managing the key ring, driven by heartbeats. The ring holds the
-/// cluster's data keys, wrapped in one slot per `ENCRYPTION_KEY` value; the leader sees only ids.
+/// The part of the system range's leader in managing the key ring, driven by heartbeats. The ring
+/// holds the cluster's data keys, wrapped in one slot for each master key that the gateways list in
+/// their `ENCRYPTION_KEY` setting (a *value*). The leader sees only the values' ids.
 ///
-/// It tells a gateway when older values of `ENCRYPTION_KEY` may be retired, and recovers keys that
-/// only storage nodes still have.
+/// It tells a gateway when older values may be retired, and recovers keys that only storage nodes
+/// still have.
 actor EncryptionKeyController {
     private let context: CoordinatorContext
     /// The ids of each gateway's `ENCRYPTION_KEY` values, as reported since the ring last changed.
     /// A gateway reports before it adds a slot, so an earlier report never causes a slot to be
     /// retired.
     private var values: [NodeID: [UInt64]] = [:]
+    /// The version of the ring that `values` refers to. The timeline changes when the cluster
+    /// continues from an older catalogue, so that generations may repeat.
     private var reportedAt: (timeline: UInt64, generation: UInt64) = (0, 0)
     private var isProposing = false
 
@@ -20,8 +23,8 @@ actor EncryptionKeyController {
 
     /// Records a gateway's values, and checks whether the older ones may be retired.
     ///
-    /// - Returns: The generation of the ring if all gateways list the same value first and other
-    ///   values still have slots; otherwise 0.
+    /// - Returns: The ring's generation if the gateway may retire the older values: all gateways
+    ///   list the same value first, and other values still have slots. Otherwise 0.
     func agreement(after reported: [UInt64], from gateway: NodeID) -> UInt64 {
         let state = context.mirror.state
         let ring = state.keyRing

@@ -3,7 +3,7 @@ import Core
 /// The part of a coordinator's readiness check that concerns one Raft group. Pure.
 ///
 /// A rolling replacement waits for each new coordinator to be ready before it stops the next. If
-/// the group still counted on the vote of the one just stopped, it might lose its quorum then.
+/// the one just stopped were still a voter, the group might then lose its quorum.
 struct GroupReadiness {
     /// How long a caught-up learner waits for a promotion that is not needed to replace a failed
     /// voter. The wait is bounded because a leader that runs an older release never makes that

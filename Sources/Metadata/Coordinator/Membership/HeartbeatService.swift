@@ -6,8 +6,9 @@ import Synchronization
 import Wire
 
 /// Serves `cluster.heartbeat`. It refuses clones (a second process with the same node identity) and
-/// passes all other heartbeats to ``NodeController``. From an accepted heartbeat it also records the
-/// node's disk mark (see ``DiskMarks``) and encryption key ids.
+/// passes all other heartbeats to ``NodeController``. From an accepted heartbeat it also records
+/// the node's encryption key ids and its disk mark, a rising counter that reveals a disk restored
+/// from an older copy (see ``DiskMarks``).
 final class HeartbeatService: Sendable {
     private let context: CoordinatorContext
     private let nodes: NodeController
@@ -28,11 +29,13 @@ final class HeartbeatService: Sendable {
         _ request: ProtoHeartbeatRequest, from peer: PeerIdentity
     ) async throws -> ProtoHeartbeatReply {
         guard context.consensus.isLeader(.system), request.node.id == peer.node.data else {
+            // `NodeController` rejects both cases.
             return try await nodes.handleHeartbeat(request, from: peer)
         }
         switch evaluate(request, from: peer) {
         case .wait: return .with { $0.status = .overloaded }
         case .refuse(let address, let mayHaveServed):
+            // Chunks written to the refused process are missing on the one that keeps the identity.
             if mayHaveServed, peer.role == .storage { _ = await requestCensus() }
             return refusal(of: request, from: peer, ownerAddress: address)
         case .accept(let isNew):
@@ -111,8 +114,8 @@ final class HeartbeatService: Sendable {
         }
     }
 
-    /// Requests a check that every referenced chunk is on its replica nodes. Returns whether the
-    /// request was committed.
+    /// Requests a census: a check that every referenced chunk is on its replica nodes. Returns
+    /// whether the request was committed, which is impossible before feature version 3.
     private func requestCensus() async -> Bool {
         guard context.consensus.featureVersion(of: .system) >= FeatureVersion.recovery else {
             return false

@@ -21,6 +21,7 @@ package struct Liveness: Equatable, Sendable {
     package struct Report: Equatable, Sendable {
         package var usedBytes: UInt64
         package var freeBytes: UInt64
+        /// A coordinator sets this to announce that its machine is about to be terminated.
         package var refusesWrites: Bool
         /// Coordinators only: its replicas lag far behind the committed log.
         package var isBehind: Bool
@@ -28,14 +29,17 @@ package struct Liveness: Equatable, Sendable {
         package var isBelowReserve: Bool
         /// Coordinators only: its disk is close to that limit.
         package var isLowOnSpace = false
-        /// Coordinators only: its `REPAIR_DELAY` setting, or 0 if it does not report one.
+        /// Coordinators only: its `REPAIR_DELAY` setting (the time until an unresponsive node is
+        /// marked lost), or 0 if it does not report one.
         package var repairDelayMilliseconds: Int64 = 0
         /// The heartbeat's timestamp minus the leader's clock on arrival; `nil` if the node runs
         /// release 0.1.0.
         package var clockOffsetMilliseconds: Int64?
         /// 0 if the node runs release 0.1.0.
         package var uptimeMilliseconds: UInt64 = 0
+        /// The version of the cluster map that the node uses.
         package var epoch: UInt64
+        /// Texts that `dstnode status` shows as problems, and as mere information (`notes`).
         package var problems: [String]
         package var notes: [String] = []
         /// Storage nodes only; `nil` if the node runs a release before 0.3.0.
@@ -75,8 +79,8 @@ package struct Liveness: Equatable, Sendable {
     package static let spaceIntervalMilliseconds: UInt64 = 1_000
 
     package private(set) var entries: [NodeID: Entry] = [:]
-    /// Rises with each change that watchers act on or display: a node's state changes, it starts or
-    /// stops refusing writes or being full, or its usage changes notably.
+    /// Rises with each change that must be sent to the other nodes: a node's state changes, it
+    /// starts or stops refusing writes or being full, or its usage changes notably.
     package private(set) var version: UInt64 = 1 {
         // Each version carries all entries.
         didSet { hasSpaceChanged = false }
@@ -94,6 +98,7 @@ package struct Liveness: Equatable, Sendable {
         version += 1
     }
 
+    /// - Parameter isLeaving: The heartbeat is a shutdown notice.
     package mutating func recordHeartbeat(
         _ node: NodeID, _ report: Report, isLeaving: Bool, now: UInt64
     ) {

@@ -1,12 +1,13 @@
 import Core
 import Logging
 
-/// Refreshes the ``SystemMirror`` whenever the local replica of the system range applies entries,
-/// and wakes the waiting watches. It also notifies ``NodeController`` when this node becomes the
+/// Refreshes the mirror (this node's in-memory copy of the system range) whenever the local replica
+/// applies entries. It also notifies ``NodeController`` when this node becomes the system range's
 /// leader.
 struct MirrorController: Sendable {
     let mirror: SystemMirror
     let nodes: NodeController
+    /// Wakes the long polls by which other nodes wait for changes of the system range.
     let changed: ChangeSignal
     let leadership: LeadershipRelay
     let clocks: any Clocks

@@ -16,12 +16,15 @@ import Wire
 /// It acts only on the system range's leader. Liveness is kept in memory and reset in each term.
 actor NodeController {
     private let consensus: any Consensus
+    /// This node's in-memory copy of the system range, which holds the list of nodes.
     private let mirror: SystemMirror
     private let clocks: any Clocks
     private let logger: Logger
+    /// Wakes the watches: the long polls by which other nodes receive liveness changes.
     private let changed: ChangeSignal
     private var liveness = Liveness()
     private var repairDelay = RepairDelayPlan()
+    /// The term in which this node last became the leader; 0 if it never has.
     private var term: UInt64 = 0
     /// The time of the last ``tick()``, which runs several times a second on the leader.
     private var tickedAt: UInt64?
@@ -30,7 +33,8 @@ actor NodeController {
     private var registering: Set<NodeID> = []
 
     static let proposeDeadline = TimeAmount.seconds(3)
-    /// A coordinator is low on space with less than this many times its reserve.
+    /// A coordinator is low on space with less than this many times its reserve, the free space
+    /// below which it refuses new objects.
     private static let lowSpaceReserves: UInt64 = 2
 
     init(
@@ -71,6 +75,7 @@ actor NodeController {
         }
     }
 
+    /// Whether some node that is up is halfway to becoming suspect.
     var hasLateHeartbeat: Bool {
         let now = clocks.monotonic.milliseconds
         return liveness.entries.values.contains {
@@ -99,7 +104,8 @@ actor NodeController {
             return .with { $0.status = .notLeader }
         }
         guard term > 0 else {
-            // `becameLeader(term:)` would discard the report, although its sender counts as ready.
+            // `becameLeader(term:)` is about to reset the liveness. It would discard this report,
+            // while the sender took the response to mean that the cluster lists it.
             return .with { $0.status = .notLeader }
         }
         if request.isLeaving, await currentEntries == nil {
@@ -216,8 +222,8 @@ actor NodeController {
         defer { registering.remove(node.id) }
         if known.map({ isSame($0, node) }) != true {
             if let refusal = await put(node, message) { return refusal }
-            // Restart the upgrade's waiting period here. The upgrade controller polls, and would
-            // miss a short rollback.
+            // The node was downgraded, so restart the upgrade's waiting period. The upgrade
+            // controller polls, and would miss a short downgrade.
             if let known, node.featureVersionMax < known.featureVersionMax {
                 await recordUpgradeReady(since: 0)
             }
@@ -243,8 +249,9 @@ actor NodeController {
             + "only up to \(version): upgrade dstnode on this node"
     }
 
-    /// Writes the start of an upgrade's waiting period, or 0, into the coordinators' records. The
-    /// previous release keeps the field, and a coordinator that changes its binary clears it.
+    /// Writes into the coordinators' records since when all nodes have supported a newer feature
+    /// version, or 0 if they do not. The upgrade's waiting period counts from then. The previous
+    /// release keeps the field, and a coordinator that changes its binary clears it.
     func recordUpgradeReady(since time: Int64) async {
         for id in mirror.state.nodes(of: .coordinator).map(\.id) {
             guard let node = mirror.state.nodes[id], node.upgradeReadyMilliseconds != time,
@@ -277,8 +284,12 @@ actor NodeController {
             && known.machine == reported.machine && known.disk == reported.disk
     }
 
+    /// Writes the node's catalogue record.
+    ///
+    /// - Returns: Why the cluster refuses the node. `nil` on success, and also if the outcome is
+    ///   unknown: the next heartbeat then tries again.
     private func put(_ node: ClusterState.Node, _ message: ProtoNode) async -> String? {
-        // The catalogue checks this only from feature version 4 on.
+        // The catalogue checks these lengths only from feature version 4 on.
         guard max(node.machine.utf8.count, node.disk.utf8.count) <= CatalogueLimits.textBytesMax
         else {
             return "the machine name or the DATA_PATHS entry of \(node.name) is longer than "
@@ -424,6 +435,7 @@ actor NodeController {
         }
     }
 
+    /// Starts tracking the registered nodes, so that one that never sends a heartbeat times out.
     private func expectKnown() {
         let now = clocks.monotonic.milliseconds
         for node in mirror.state.nodes.values where node.isMember || node.membership == .draining {

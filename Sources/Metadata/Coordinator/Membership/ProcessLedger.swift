@@ -10,6 +10,7 @@ struct ProcessLedger: Sendable {
     struct Claim: Sendable {
         var process: Process
         var uptimeMilliseconds: UInt64
+        /// The heartbeat is a shutdown notice.
         var isLeaving = false
         /// The catalogue has another address for this node. A process may be running there that has
         /// not sent a heartbeat to this leader yet.
@@ -113,11 +114,14 @@ struct ProcessLedger: Sendable {
         if claim.isLeaving { return .wait }
         let isSuccessor = owner.lastAt <= sender.startedAt
         let isAtSameAddress = owner.process.address == sender.process.address
+        // A restart: the owner has shut down, or the sender started at the owner's address after
+        // the owner's last heartbeat.
         if owner.isLeaving && !sender.wasOwner || isSuccessor && isAtSameAddress {
             return .accept(isNew: true)
         }
         let overlap = owner.lastAt - (sender.firstAt ?? now)
         guard overlap >= Self.overlapMilliseconds, !owner.isLeaving else { return .wait }
+        // A process with id 0 sends no uptime, so its start time is unknown.
         let isOlder = sender.startedAt < owner.startedAt && owner.process.id != 0
         // The original was unreachable for a moment, and a clone took its place.
         if isOlder, now - owner.startedAt < Self.establishedMilliseconds {

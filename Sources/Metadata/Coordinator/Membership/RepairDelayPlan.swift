@@ -22,16 +22,18 @@ package struct RepairDelayPlan: Sendable {
 
     /// How long a node must have been without a heartbeat to be marked lost.
     ///
-    /// An isolated storage node may not know of the change, and still hold a write lease based on a
-    /// longer delay. That lease has expired once the node's last heartbeat, or the change, is older
-    /// than the longest possible lease.
+    /// An isolated storage node may not know of the change. Its write lease, the time for which it
+    /// accepts chunks without contact with the leader, may then still be based on a longer delay.
+    /// That lease has expired once the node's last heartbeat, or the change, is older than the
+    /// longest possible lease.
     package func lostAfterMilliseconds(of role: NodeRole, now: UInt64) -> UInt64 {
         let lease = UInt64(RepairDelay.writeLeaseMillisecondsMax)
         let mayBeUnaware = role == .storage && wasChanged && now < seenAt + lease
         return max(UInt64(clamping: delay), mayBeUnaware ? lease : 0)
     }
 
-    /// The coordinators' setting, if all live ones have the same and it has not been applied yet.
+    /// The coordinators' `REPAIR_DELAY`, if all live ones have the same and it has not been applied
+    /// yet. Always `nil` before feature version 3, when the cluster keeps its current delay.
     package static func newSetting(
         in state: ClusterState, _ liveness: [NodeID: Liveness.Entry]
     ) -> Int64? {

@@ -4,12 +4,12 @@ import Messages
 import NIOCore
 import Synchronization
 
-/// This coordinator's in-memory view of the system range: nodes, buckets, keys and the cluster map.
+/// This coordinator's in-memory copy of the system range: nodes, buckets, keys and the cluster map.
 ///
 /// It is read from the local replica after each applied batch, but the state received from the
 /// leader is used when that is newer. The local replica may lag far behind, or get no entries at
 /// all while this node is not in the group, and the node still needs the state to lead other
-/// ranges. On the system range's leader, the view is at least as new as the entries applied
+/// ranges. On the system range's leader, the copy is at least as new as the entries applied
 /// locally.
 final class SystemMirror: Sendable {
     private let consensus: any Consensus
@@ -42,14 +42,15 @@ final class SystemMirror: Sendable {
         return leaderState.revision > localState.revision ? leaderState : localState
     }
 
-    /// Whether background work may delete anything: the cluster is known not to be on hold.
+    /// Whether background work may delete anything: the cluster is known not to be on hold (a
+    /// cluster-wide pause of deletion, as after a restore).
     var allowsDeletion: Bool {
         let state = state
         return state.cluster != nil && !state.hold.isSet
     }
 
-    /// Waits until ``localState`` has reached `revision`, for at most two seconds. Callers act on whatever
-    /// state they then see, so a timeout is not an error.
+    /// Waits until ``localState`` has reached `revision`, for at most two seconds. Callers act on
+    /// whatever state they then see, so a timeout is not an error.
     func waitFor(revision: UInt64) async {
         for _ in 0..<200 where localState.revision < revision {
             try? await clocks.sleep(for: .milliseconds(10))
@@ -72,6 +73,7 @@ final class SystemMirror: Sendable {
         }
         let isApplied = shared.withLock { state in
             if state.apply(response.changes) { return true }
+            // Start again from revision 0 at the next call.
             state = ClusterState()
             return false
         }

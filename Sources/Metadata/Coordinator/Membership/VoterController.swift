@@ -7,11 +7,13 @@ import NIOCore
 /// leads. Its loop also drives the probes of the other coordinators.
 struct VoterController: Sendable {
     let consensus: any Consensus
+    /// This node's in-memory copy of the system range, which lists the coordinators.
     let mirror: SystemMirror
     let probes: CoordinatorProbes
     /// The minimum number of voters (`BOOTSTRAP_EXPECT`).
     let expectedCount: Int
     let clocks: any Clocks
+    /// Clocks whose polling intervals adapt to the cluster's activity.
     let paced: PacedClocks
     let logger: Logger
 
@@ -49,7 +51,8 @@ struct VoterController: Sendable {
         }
     }
 
-    /// - Parameter isSettled: Cleared if a step may become due without an event.
+    /// - Parameter isSettled: Cleared if another step may become due. While it stays set, an idle
+    ///   cluster skips planning until a coordinator's health changes.
     /// - Parameter stalled: The learners that have failed to write an entry in this round.
     /// - Returns: Whether the membership has changed, or another step may be possible.
     private func step(_ range: RangeID, _ isSettled: inout Bool, _ stalled: inout Set<NodeID>) async

@@ -28,7 +28,7 @@ package struct VoterPlan: Equatable, Sendable {
         case suspect
         /// Shut down, or missed several probes in a row. A learner may replace it as a voter.
         case down
-        /// No heartbeat within REPAIR_DELAY.
+        /// Marked lost: no heartbeat within the `REPAIR_DELAY` setting.
         case lost
         /// Removed by an operator. It leaves the group even if there is no replacement.
         case left
@@ -161,8 +161,11 @@ package struct VoterPlan: Equatable, Sendable {
         preferredVoters.first { !voters.contains($0) }.map(Step.promote)
     }
 
+    /// Whether the group has an even number of voters and should have more, as between the removal
+    /// of a voter and the promotion of its replacement.
     private var hasVacancy: Bool { voters.count.isMultiple(of: 2) && voters.count < wantedCount }
 
+    /// A healthy coordinator to add as a learner, if the group has space for one.
     private var newcomer: NodeID? {
         guard voters.count + learners.count < RaftLimits.membersMax else { return nil }
         return coordinators.keys.sorted().first {
@@ -191,6 +194,7 @@ package struct VoterPlan: Equatable, Sendable {
         }
     }
 
+    /// The nodes that may vote: one per machine, or all if there are fewer than three machines.
     private func eligible(_ nodes: [NodeID]) -> [NodeID] {
         let spread = onePerMachine(nodes)
         return spread.count >= Self.faultTolerantCount ? spread : nodes
@@ -202,6 +206,7 @@ package struct VoterPlan: Equatable, Sendable {
         return Self.odd(min(count, Self.votersMax))
     }
 
+    /// The number of voters below which the group does not shrink by itself.
     private var minimumCount: Int { max(Self.faultTolerantCount, expectedCount) }
 
     /// ``minimumCount``, capped by the number of eligible members.

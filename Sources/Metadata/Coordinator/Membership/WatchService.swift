@@ -11,8 +11,10 @@ import Wire
 /// stale.
 final class WatchService: Sendable {
     let consensus: any RunningConsensus
+    /// This node's in-memory copy of the system range.
     let mirror: SystemMirror
     let nodes: NodeController
+    /// Raised when the mirror or a node's liveness changes.
     let changed: ChangeSignal
     private let clocks: any Clocks
     /// Checks the caller's mark (the newest catalogue position that it has seen) against the state
@@ -25,7 +27,7 @@ final class WatchService: Sendable {
     /// Caches the last read that found no changes. It is valid while the applied index stays the
     /// same.
     private let unchanged = Mutex<(index: UInt64, until: UInt64, changes: ProtoChanges)?>(nil)
-    /// Raised by each gateway's watch.
+    /// Raised by each gateway's watch, to wake the callers of `barrier`.
     private let progressed = ChangeSignal()
 
     init(
@@ -121,7 +123,8 @@ final class WatchService: Sendable {
     private func admit(
         _ request: ProtoWatchRequest, from role: NodeRole, to changes: ProtoChanges
     ) async throws -> ProtoCatalogueMark? {
-        // The heartbeat's refusal alone would let an old gateway serve for a moment at each start.
+        // Heartbeats refuse an old binary too, but with that check alone an old gateway would serve
+        // for a moment at each start.
         let version = max(FeatureVersion.firstRelease, Int(request.featureVersion))
         if let refusal = nodes.refusal(ofVersion: version) {
             throw WireFailure(.forbidden, refusal)
@@ -130,7 +133,8 @@ final class WatchService: Sendable {
     }
 
     /// Waits until each gateway has either applied `revision` or stopped serving because its view
-    /// is stale. This takes at most `ClusterViewLimits.staleAfterMilliseconds`.
+    /// is stale. After that, no gateway serves requests by an older revision. This takes at most
+    /// `ClusterViewLimits.staleAfterMilliseconds`.
     private func barrier(_ revision: UInt64, _ call: ServerCall) async -> ProtoWatchReply {
         let end = clocks.monotonic.milliseconds + ClusterViewLimits.staleAfterMilliseconds
         while clocks.monotonic.milliseconds < end {

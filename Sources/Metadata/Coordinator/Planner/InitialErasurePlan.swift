@@ -3,8 +3,9 @@ import Core
 import Messages
 import Placement
 
-/// Decides when the `ERASURE_CODING` setting that a cluster was formed with takes effect. Pure.
-/// ``PartitionMover`` proposes the resulting command.
+/// Decides when the `ERASURE_CODING` setting that a cluster was formed with takes effect. The
+/// setting is either a profile (K data and M parity fragments, on K+M nodes: its *width*) or
+/// `auto`. Pure. ``PartitionMover`` proposes the resulting command.
 ///
 /// An explicit profile applies once the storage nodes can hold it. With `auto`, the profile adapts
 /// as storage nodes join, and becomes final when none has joined for ``quietMilliseconds``: a later
@@ -12,6 +13,8 @@ import Placement
 enum InitialErasurePlan {
     static let quietMilliseconds: Int64 = 600_000
 
+    /// - Returns: `nil` if there is nothing to change yet. Erasure coding needs feature version 4,
+    ///   so the setting stays pending until then.
     static func command(
         _ state: ClusterState, up: Set<NodeID>, now: WallTime
     ) -> ProtoSetErasureCoding? {

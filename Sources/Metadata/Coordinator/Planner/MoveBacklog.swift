@@ -8,10 +8,12 @@ extension ProtoMoveStatus {
     /// waiting for. ``PartitionMover`` publishes the result for the repair status. Pure.
     ///
     /// - Parameters:
-    ///   - target: The target nodes of each of `allPlaces`; empty if they are not known yet.
+    ///   - target: The planned nodes of each partition, in the order of `state.allPlaces`; empty if
+    ///     they are not known yet.
     ///   - down: Nodes without a recent heartbeat.
     ///   - full: Nodes that accept no partitions for now.
-    ///   - done: The pulls that have succeeded, of moves that are not committed yet.
+    ///   - done: The pulls (copies of a partition to a destination node) that have succeeded, of
+    ///     moves that are not committed yet.
     init(
         _ state: ClusterState, target: [[NodeID]], down: Set<NodeID>, full: Set<NodeID>,
         done: Set<PartitionPlanner.PullID>

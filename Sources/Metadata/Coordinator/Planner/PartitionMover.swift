@@ -16,8 +16,10 @@ import Wire
 /// any point the next leader continues the moves, and repeating a pull is harmless.
 struct PartitionMover: Sendable {
     let consensus: any Consensus
+    /// This node's in-memory copy of the system range, which holds the cluster map.
     let mirror: SystemMirror
     let nodes: NodeController
+    /// Where the unreachable nodes and the outstanding moves are published, for the status.
     let blockers: MoveBlockers
     let backlog: RepairBacklog
     let pool: WirePool
@@ -25,7 +27,8 @@ struct PartitionMover: Sendable {
     let logger: Logger
     /// The cluster was formed by one process with all roles, which expects no other storage node.
     let isStandalone: Bool
-    /// Whether disks of this process are still starting.
+    /// Whether storage nodes in this process (one per disk) are still starting. The first
+    /// assignment of partitions waits for them.
     let awaitsDisks: @Sendable () -> Bool
 
     /// How long the set of storage nodes must stay the same before the first assignment.
@@ -45,6 +48,7 @@ struct PartitionMover: Sendable {
 
     /// The state that is carried from one round to the next.
     private struct RoundState {
+        /// The storage nodes that are up, and when that set last changed.
         var storage: Set<NodeID> = []
         var changedAt: MonotonicTime
         /// The last sample of disk usage. It is refreshed only periodically, since usage changes
@@ -68,9 +72,12 @@ struct PartitionMover: Sendable {
         /// Storage nodes without a recent heartbeat. A new leader counts a node as neither up nor
         /// down at first.
         let down: Set<NodeID>
+        /// The nodes that get no partitions for now, because they were full or unreachable.
         let full: Set<NodeID>
         let disks: [NodeID: DiskUse]
         let failures: MoveFailures
+        /// Whether the storage nodes have finished starting, so that the first assignment may be
+        /// made.
         let isSettled: Bool
     }
 
@@ -258,8 +265,9 @@ struct PartitionMover: Sendable {
                     return (node.id, DiskUse(entry.report))
                 })
         }
-        // The first map makes the gateway ready, so it must come after the key ring, and therefore
-        // after the feature version is raised.
+        // A standalone node need not wait for more storage nodes, but it skips that wait only once
+        // the key ring (the cluster's encryption keys) exists: the gateway reports ready as soon as
+        // there is a map. The ring in turn is created only after the feature version is raised.
         let isComplete = isStandalone && state.keyRing.hasCurrent
         return PlanInputs(
             revision: state.revision, up: up,
@@ -301,8 +309,8 @@ struct PartitionMover: Sendable {
             }
             if reply.failed.isEmpty { return .done }
             // No living replica node has a good copy, so waiting would not help. The old replica
-            // nodes keep their copies: such a stray is deleted only after all new replica nodes
-            // have read the chunk.
+            // nodes keep their copies of these chunks: they delete one only after all new replica
+            // nodes have read the chunk.
             logger.error(
                 """
                 chunks of a partition have no readable copy left: its move is committed without \

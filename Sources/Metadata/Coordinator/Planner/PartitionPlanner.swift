@@ -16,7 +16,7 @@ package struct PartitionPlanner: Sendable {
         package let destination: NodeID
         /// The living replica nodes to copy from, in order of preference.
         package let sources: [NodeID]
-        /// A map epoch at which the move had already begun.
+        /// A map epoch (version) at which the move had already begun.
         package let epoch: Epoch
 
         var lossesTolerated: Int {
@@ -121,6 +121,7 @@ package struct PartitionPlanner: Sendable {
             isFull: full.contains(node.id))
     }
 
+    /// The planned nodes of each partition of a pool. A `nil` profile means the replicated pool.
     private func target(of profile: ErasureProfile?, on nodes: [LayoutNode]) -> [[NodeID]] {
         let pool = state.pool(of: profile)
         let base = MovePlan.base(of: pool)
@@ -163,15 +164,15 @@ package struct PartitionPlanner: Sendable {
             $0.begin = (plan.begin + immediate).map { .of($0.partition, next: $0.nodes) }
             $0.commit = immediate.map { UInt32($0.partition.rawValue) }
             $0.cancel = cancel.map { UInt32($0.rawValue) }
-            // A renewed partition has lost its chunks, and only a census can identify the affected
-            // objects.
+            // A renewed partition has lost its chunks. This flag requests a census (a check of all
+            // referenced chunks), the only way to identify the affected objects.
             $0.isIncomplete = !renew.isEmpty
         }
         return (Change(command: command, deferred: plan.deferred), target)
     }
 
-    /// The moves in progress. A fenced partition only looks like a move; ``PoolController`` handles
-    /// it.
+    /// The moves in progress. A fenced partition, which is closed to writes before its pool is
+    /// removed, only looks like a move; ``PoolController`` handles it.
     private var moves: [(PartitionID, PartitionPlace)] {
         zip(state.allPartitions, places).filter { !$1.next.isEmpty && !$1.isFenced }
     }

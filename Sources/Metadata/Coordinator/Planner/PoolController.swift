@@ -7,8 +7,9 @@ import Placement
 import Wire
 
 /// Removes the pools of erasure profiles that are no longer used, by carrying out
-/// ``PoolRetirement`` on the system range's leader. A pool's write fence is recorded in the map, so
-/// a new leader continues from there.
+/// ``PoolRetirement`` on the system range's leader. A pool is the set of partitions of one profile.
+/// It is first *fenced* (closed to writes), and removed if it is still empty then. The fence is
+/// recorded in the cluster map, so a new leader continues from there.
 struct PoolController: Sendable {
     let context: CoordinatorContext
 
@@ -26,11 +27,11 @@ struct PoolController: Sendable {
         }
     }
 
-    /// - Returns: Whether it has fenced the pool.
+    /// - Returns: Whether it has fenced the pool, so that the next step can follow at once.
     private func step(_ profile: ErasureProfile) async -> Bool {
         let before = PoolRetirement(state: context.mirror.localState, profile: profile)
         let emptyAt = await isEmpty(before) ? before.state.epoch : nil
-        // Other pools may have moved meanwhile.
+        // Reread the map: partitions of other pools may have moved during the probes.
         let after = PoolRetirement(state: context.mirror.localState, profile: profile)
         guard let command = after.command(emptyAt: emptyAt) else { return false }
         let result = await SystemProposal.propose(context.consensus, context.clocks, context.logger)
@@ -53,6 +54,8 @@ struct PoolController: Sendable {
         guard let nodes = retirement.nodesToProbe else { return false }
         let request = ProtoProbePoolRequest.with {
             $0.profile = UInt32(retirement.profile.code)
+            // With an epoch, a node responds only after the writes begun before the fence have
+            // ended.
             $0.atEpoch = retirement.isFenced ? retirement.state.epoch.rawValue : 0
         }
         for node in nodes {

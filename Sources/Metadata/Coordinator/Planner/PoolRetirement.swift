@@ -21,7 +21,9 @@ struct PoolRetirement {
 
     var isFenced: Bool { state.pool(of: profile).contains(where: \.isFenced) }
 
-    /// The nodes that must be empty; `nil` if the pool has to stay whatever they hold.
+    /// The nodes that must be empty; `nil` if the pool has to stay whatever they store. It stays
+    /// while deletion is paused (a hold), while a policy uses it or one of its partitions moves,
+    /// and while lost nodes, which may return, could have enough fragments to read a partition.
     var nodesToProbe: [NodeID]? {
         guard !state.hold.isSet, !state.activeProfiles.contains(profile) else { return nil }
         let storage = state.nodes(of: .storage)
@@ -33,7 +35,11 @@ struct PoolRetirement {
             ? nil : storage.filter { $0.isMember || $0.membership == .draining }.map(\.id)
     }
 
-    /// - Parameter emptyAt: The epoch at which all ``nodesToProbe`` were empty; otherwise `nil`.
+    /// The map change that fences the pool, retires it, or lifts the fence; `nil` if none is
+    /// needed.
+    ///
+    /// - Parameter emptyAt: The map's epoch (version) at which all ``nodesToProbe`` were empty;
+    ///   `nil` if they were not.
     func command(emptyAt: Epoch?) -> ProtoChangePartitions? {
         let partitions = Array(PartitionID.all(of: profile))
         var command = ProtoChangePartitions.with { $0.epoch = state.epoch.rawValue }

@@ -38,6 +38,7 @@ final class RepairStatusService: Sendable {
             queue.range = range.rawValue
             queue.copies = try await RepairCount.read(range, consensus, now: context.clocks.wall)
                 .copies
+            // These counts are from the last repair pass, so cap them at the current queue length.
             queue.lastCopies = min(queue.lastCopies, queue.copies)
             queue.noSource = min(queue.noSource, queue.copies)
             if queue.copies == 0 { queue.failedNodes = [] }

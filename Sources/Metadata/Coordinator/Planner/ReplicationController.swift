@@ -71,10 +71,11 @@ struct ReplicationController: Sendable {
     }
 }
 
-/// Decides whether every chunk has its copies after the map was widened. Pure.
+/// Decides whether every chunk has its copies after the partitions were given more nodes. Pure.
 struct ReplicationCheck {
     let factor: Int
-    /// The census request that was made once every partition had `factor` nodes.
+    /// The number of the census request that was made once every partition had `factor` nodes.
+    /// Later requests have higher numbers.
     let request: UInt64
     /// The last row of each range's repair queue after its census. The census skips missing copies
     /// that a recent write has queued, so these rows must be repaired too. Later rows do not count,
@@ -86,6 +87,9 @@ struct ReplicationCheck {
         self.request = request
     }
 
+    /// Whether a recent enough census of the range found every copy, and the repairs queued until
+    /// then are done.
+    ///
     /// - Parameter alarm: The newest census request that was made because copies may be missing.
     mutating func isComplete(_ range: RangeID, _ status: ProtoCensusStatus, alarm: UInt64) -> Bool {
         let last = status.last

@@ -8,16 +8,18 @@ import NIOCore
 /// It does so as ``UpgradePlan`` allows: after the waiting period, or when an operator finalizes
 /// the upgrade. It acts only on the system range's leader.
 ///
-/// The data ranges are raised first. Nodes go by the system range's version, so they never send a
-/// command to a range that would refuse it.
+/// The feature version of the data ranges is raised before that of the system range. Nodes go by
+/// the system range's version, so they never send a command to a range that would refuse it.
 struct UpgradeController: Sendable {
     let consensus: any Consensus
+    /// This node's in-memory copy of the system range.
     let mirror: SystemMirror
     let nodes: NodeController
     let client: LeaderClient
     /// The newest version that this binary supports.
     let newest: Int
-    /// The waiting period (`UPGRADE_FINALIZE_AFTER`); `nil` to wait for an operator.
+    /// How long all nodes must have supported a newer version before it is enabled
+    /// (`UPGRADE_FINALIZE_AFTER`); `nil` to wait for an operator.
     let waitMilliseconds: Int64?
     let clocks: any Clocks
     let logger: Logger
@@ -66,8 +68,8 @@ struct UpgradeController: Sendable {
         let version = min(plan.supported, newest)
         let now = clocks.wall.milliseconds
         guard version > plan.active else { return await nodes.recordUpgradeReady(since: 0) }
-        // Once a data range has been raised there is no way back, so raise the rest without
-        // waiting.
+        // Once one range has the new version, no node can be downgraded any more, so raise the
+        // version of the others without waiting.
         let hasBegun = consensus.ranges.contains { consensus.featureVersion(of: $0) >= version }
         let isDue = plan.finalizationTime(after: waitMilliseconds).map { $0 <= now } ?? false
         guard plan.isNewCluster || hasBegun || isDue else {
@@ -80,6 +82,8 @@ struct UpgradeController: Sendable {
         }
     }
 
+    /// - Returns: `nil` if this node does not lead the system range, or does not know the cluster
+    ///   or a Raft group's members yet.
     private func plan() async -> UpgradePlan? {
         guard let liveness = await nodes.currentEntries, mirror.state.cluster != nil else {
             return nil

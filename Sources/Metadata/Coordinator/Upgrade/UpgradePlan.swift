@@ -23,6 +23,7 @@ struct UpgradePlan {
             if node.role == .gateway, stopped.contains(node.id) { return false }
             return node.membership == .member || node.membership == .draining
         }
+        // A group member without a catalogue record counts as supporting only version 1.
         var versions = Dictionary(uniqueKeysWithValues: members.map { ($0, 1) })
         for node in counted { versions[node.id] = node.featureVersionMax }
         self.versions = versions
@@ -38,12 +39,14 @@ struct UpgradePlan {
     /// The newest version that any of them supports.
     var target: Int { max(active, versions.values.max() ?? 1) }
 
+    /// The nodes that do not support ``target``.
     var blockers: [NodeID] { versions.filter { $0.value < target }.keys.sorted() }
 
     /// Version 1 is that of a cluster that has just formed, which has nothing to roll back to.
     var isNewCluster: Bool { active == 1 }
 
-    /// - Parameter wait: `UPGRADE_FINALIZE_AFTER` in milliseconds; `nil` for never.
+    /// - Parameter wait: The waiting period (`UPGRADE_FINALIZE_AFTER`) in milliseconds; `nil` if
+    ///   only an operator may raise the version.
     /// - Returns: When the version rises automatically; `nil` if that is not scheduled.
     func finalizationTime(after wait: Int64?) -> Int64? {
         guard supported > active, let readySince, let wait else { return nil }
