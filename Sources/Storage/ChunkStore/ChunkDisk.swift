@@ -41,7 +41,8 @@ package protocol ChunkFile: AnyObject, Sendable {
     /// Reads only from the page cache. Returns `false`, with the buffer's content undefined, if the
     /// read would block.
     func readCached(into buffer: UnsafeMutableRawBufferPointer, at offset: Int) -> Bool
-    /// Makes a later overwrite of a range that reads as zeros cheaper to sync.
+    /// Writes zeros over a range that already reads as zeros, which makes a later write there
+    /// cheaper to sync.
     func prefill(_ range: Range<Int>) throws(DiskError)
     /// Brings a range into the page cache.
     ///

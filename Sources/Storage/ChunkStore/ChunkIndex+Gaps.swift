@@ -7,6 +7,8 @@ import SQLite
 ///
 /// The table exists only after such a loss, and earlier releases ignore it.
 extension ChunkIndex {
+    /// - Parameter gap: The segment, and the offset of its first missing chunk. If the segment
+    ///   already has a gap, the lower offset stays.
     func recordGap(_ gap: SegmentMark) throws {
         try pool.write { db in
             try db.execute(

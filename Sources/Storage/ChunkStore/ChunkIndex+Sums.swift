@@ -6,8 +6,8 @@ struct SegmentUsage: Hashable, Sendable {
     var chunkCount = 0
     /// The size of their extents.
     var bytes = 0
-    /// The end of the last extent. In the stored totals, this also covers all extents that were
-    /// allocated by the time of the index's tombstone log position.
+    /// The end of the last extent (the column `behind`). In the stored totals, this also covers all
+    /// extents that were allocated by the time of the index's tombstone log position.
     var end = 0
 
     mutating func add(_ extent: Extent) {
@@ -92,8 +92,9 @@ extension ChunkIndex {
         return false
     }
 
-    /// The counts must agree, and each segment with a mark must have totals. If a segment's number
-    /// is corrupt, its chunks count for another segment, and it would be removed as empty.
+    /// The counts must agree, and each segment with a mark (a stored offset from which recovery
+    /// scans it) must have totals. If a segment's number is corrupt, its chunks count for another
+    /// segment, and it would be removed as empty.
     private func areSumsSound() throws -> Bool {
         let sums = try sums()
         return try sums.agree && marks().segments.allSatisfy { sums.segments[$0.segment] != nil }

@@ -13,6 +13,7 @@ extension ChunkIndex {
             low INTEGER NOT NULL)
         """
 
+    /// Moves each segment's tail to the furthest of these chunks, unless it is further already.
     static func raiseTails(_ entries: [(ChunkID, ChunkEntry)], in db: SQLiteConnection) throws {
         var tails: [UInt32: (offset: Int, chunk: ChunkID)] = [:]
         for case (let chunk, .stored(let location)) in entries

@@ -43,16 +43,19 @@ struct SegmentMark: Hashable, Sendable {
 ///
 /// The segments and tombstone files are the source of truth, and recovery updates or rebuilds the
 /// index from them. It uses WAL with `synchronous = NORMAL`: after a power loss it holds an
-/// earlier, consistent state, with the marks and position that say where recovery must resume.
+/// earlier, consistent state. That state says where recovery must resume: at a *mark* (an offset)
+/// in each segment, and at a *position* in the tombstone log.
 final class ChunkIndex: Sendable {
     private static let version = 1
-    /// For a fragment, the column `header` also holds its slot plus one, in this unit. Rows of
-    /// copies and the schema thus stay as older binaries expect them.
+    /// For a fragment of an erasure-coded chunk, the column `header` also holds its slot (its index
+    /// in the stripe) plus one, in this unit. Rows of whole copies and the schema thus stay as
+    /// older binaries expect them.
     private static let slotUnit = 1 << 16
     let pool: SQLitePool
 
     /// Call ``prepareSums()`` before any write.
     ///
+    /// - Parameter defersWrites: Keeps changes in memory, because the disk is full.
     /// - Throws: A SQLite error or `IndexOfOtherVersion`. If the file is at fault, the caller
     ///   creates a new index.
     init(path: String, defersWrites: Bool) throws {
@@ -219,7 +222,8 @@ final class ChunkIndex: Sendable {
                     try db.prepare("DELETE FROM \(table) WHERE number = ?")
                         .bind(1, Int64(segment)).run()
                 }
-                // Keep totals that still count chunks, so that the next start reports them as lost.
+                // Keep totals that still count chunks, so that the next start reports the chunks as
+                // lost.
                 try db.statement("DELETE FROM segment_sums WHERE number = ? AND chunks = 0")
                     .bind(1, Int64(segment)).run()
             }

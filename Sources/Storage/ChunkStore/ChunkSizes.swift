@@ -36,7 +36,7 @@ extension ChunkStore {
     /// The latest sample; `nil` while the store has too few chunks for one.
     package var sizes: ChunkSizes? { state.withLock { $0.sizes } }
 
-    /// Samples the index again once an eighth of it has changed. Blocks.
+    /// Samples the index again once an eighth of its chunks have changed. Blocks.
     func sampleSizes() {
         let counts = state.withLock { state -> [PartitionID: Int]? in
             let count = state.segments.liveCount
@@ -68,6 +68,7 @@ extension ChunkIndex {
         var sizes = ChunkSizes()
         var passed = 0
         for (partition, count) in counts.sorted(by: { $0.key < $1.key }) {
+            // Sample once per `step` chunks; `hits` is how many such points fall in this partition.
             let hits = (passed + count) / step - passed / step
             passed += count
             guard hits > 0 else { continue }

@@ -9,7 +9,7 @@ package enum ChunkPresence: Sendable, Equatable {
 
 /// The results of the last file check.
 struct FileCheck: Sendable {
-    /// The version of each segment when its tail was last read.
+    /// The ``FileStatus/version`` (change time) of each segment when its tail was last read.
     var versions: [UInt32: Int] = [:]
     /// The last seen status of each of the index's files, by path.
     var index: [String: FileStatus] = [:]
@@ -27,10 +27,12 @@ extension ChunkStore {
     /// Describes the file that was changed from outside. If set, close and reopen the store.
     package var fileDamage: String? { state.withLock { $0.fileDamage } }
 
-    /// Why copies may be missing here, until ``noteRepaired(_:)``. Survives a restart.
+    /// Why acknowledged copies may be missing here, until ``noteRepaired(_:)``. Unlike
+    /// ``fileDamage``, it survives a restart, and the store keeps working.
     package var damage: StoreDamage? { damageRecord.current }
 
-    /// Records damage that the store cannot see itself.
+    /// Records a possible loss of copies that the store cannot see itself, such as a disk that was
+    /// replaced by an older image.
     package func noteDamage(_ reason: String) async {
         await runMaintenance { $0.damageRecord.record(reason) }
     }
@@ -53,7 +55,8 @@ extension ChunkStore {
         try lookUp(chunks).map(\.presence)
     }
 
-    /// Like ``presence(of:)``, with the slot of each fragment that is stored or corrupt.
+    /// Like ``presence(of:)``, with the slot (index in the erasure-coded stripe) of each fragment
+    /// that is stored or corrupt.
     package func lookUp(
         _ chunks: [ChunkID]
     ) throws(ChunkStoreError) -> [(presence: ChunkPresence, slot: Int?)] {
@@ -85,7 +88,8 @@ extension ChunkStore {
     /// Checks the index and all segments, with one `stat` per file and one small read per segment
     /// that has changed. Blocks.
     ///
-    /// - Parameter isForced: Otherwise checks take at most a tenth of one thread's time.
+    /// - Parameter isForced: Checks even if the last check is recent. Unforced checks take at most
+    ///   a tenth of one thread's time.
     func checkFiles(isForced: Bool) {
         fileCheck.withLock { check in
             let begun = clocks.monotonic.milliseconds
@@ -130,9 +134,9 @@ extension ChunkStore {
 
     /// Stops the store if the segment's file no longer holds what was written to it. Blocks.
     ///
-    /// - Parameter version: The file's version at the last check. The tail of an unchanged file is
-    ///   not read again.
-    /// - Returns: The version that was checked.
+    /// - Parameter version: The file's change time at the last check. The tail of an unchanged file
+    ///   is not read again.
+    /// - Returns: The change time that was checked; `nil` if the segment is removed.
     @discardableResult
     func checkSegment(_ number: UInt32, since version: Int? = nil) throws(DiskError) -> Int? {
         let name = SegmentHeader.fileName(number)
@@ -158,7 +162,8 @@ extension ChunkStore {
         return status?.version
     }
 
-    /// Checks the index's files. The database never shrinks, but its write-ahead log may.
+    /// Checks the index's files against their last `seen` status, and updates it. The database
+    /// never shrinks, but its write-ahead log may.
     func checkIndex(_ seen: inout [String: FileStatus]) throws(DiskError) {
         for path in [indexPath, indexPath + "-wal"] {
             let status = try FileStatus(path: path)
@@ -173,7 +178,8 @@ extension ChunkStore {
         }
     }
 
-    /// Poisons the store and sets ``fileDamage``, which tells the owner to reopen it.
+    /// Stops all acknowledgements and sets ``fileDamage``, which tells the owner to reopen the
+    /// store.
     func stop(for damage: String) {
         state.withLock { state in
             state.fileDamage = state.fileDamage ?? damage

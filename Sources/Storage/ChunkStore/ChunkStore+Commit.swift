@@ -1,7 +1,9 @@
 import Core
 
 /// Group commit: all writes that queued up during the previous sync share one fdatasync per
-/// segment. Small and large chunks each have their own queue and commit thread.
+/// segment. Small and large chunks each have their own queue and commit thread. A small chunk
+/// arrives as an *image* (header and payload in memory); a streamed one is already in its extent,
+/// the pages of a segment file that are allocated to it.
 extension ChunkStore {
     typealias Outcome = Result<ChunkWriteOutcome, ChunkStoreError>
 
@@ -172,7 +174,8 @@ extension ChunkStore {
     }
 
     /// Makes the synced chunks visible to readers. A write that lost a race against a delete or
-    /// another write of its chunk becomes a stale copy, as does a copy that was replaced.
+    /// another write of its chunk becomes a stale copy (an extent to log as dropped and then free),
+    /// as does a copy that was replaced.
     private func publish(_ written: [Placed]) -> [(ChunkWriteDone, Outcome)] {
         let now = clocks.monotonic.milliseconds
         let (completions, isAnyStale) = state.withLock { state in
@@ -190,6 +193,8 @@ extension ChunkStore {
                 let isAlive = outcome == .success(.written)
                 state.segments.endWrite(write.extent, holding: isAlive ? pending.chunk : nil)
                 if isAlive {
+                    // Release the replaced copy once. A recent change is newer than the lookup in
+                    // `place`, and a drop since then has released that copy already.
                     let recent = state.recent[pending.chunk]
                     let former = recent == nil && !writing.isDropped ? write.former : nil
                     if let former = recent?.location ?? former {

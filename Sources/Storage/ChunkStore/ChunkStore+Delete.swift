@@ -104,8 +104,9 @@ extension ChunkStore {
                     TombstoneRecord(kind: kind, chunk: chunk, milliseconds: wall, place: place))
             }
             do throws(DiskError) {
-                // Stale copies of these chunks need records too, or recovery could bring them back:
-                // first those that are already stale, then those that became stale meanwhile.
+                // Stale copies of these chunks (extents that were replaced, or whose write failed)
+                // need records too, or recovery could bring them back: first those that are already
+                // stale, then those that became stale meanwhile.
                 try recordStale(&log)
                 if records.isEmpty { return }
                 try log.append(records)
@@ -119,6 +120,8 @@ extension ChunkStore {
     }
 
     /// Applies records that are durable to the in-memory state.
+    ///
+    /// - Parameter end: The position in the tombstone log after these records.
     private func apply(_ records: [TombstoneRecord], at end: TombstonePosition) {
         let now = clocks.monotonic.milliseconds
         state.withLock { state in

@@ -43,7 +43,9 @@ extension ChunkStore {
         try fileCheck.withLock { try replaceIndex(with: copy, seen: &$0.index) }
     }
 
-    /// Keeps `seen` complete, so that a change from outside is found whenever it happens.
+    /// Swaps in the converted index. Updates `seen`, the last known status of the index's files, so
+    /// that the file check does not take the swap for a change from outside, yet misses no real
+    /// one.
     private func replaceIndex(with copy: String, seen: inout [String: FileStatus]) throws {
         // The copy of a replaced index may lack rows. The next opening removes it.
         try checkIndex(&seen)

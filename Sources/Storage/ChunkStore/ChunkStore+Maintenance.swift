@@ -40,7 +40,8 @@ extension ChunkStore {
         do { try index.pool.resumeWrites(freeBytes: freeBytes) } catch { _ = indexFailed(error) }
     }
 
-    /// Writes the recent changes to the index. Does nothing in a poisoned store, whose next start
+    /// Writes the recent changes, which are durable but indexed only in memory, to the index. Does
+    /// nothing in a poisoned store (one that stopped after a disk failure), whose next start
     /// recovers them from the segments and the tombstone log. Blocks.
     package func flush() {
         tombstoneLog.withLock { log in
@@ -59,8 +60,9 @@ extension ChunkStore {
             // Sorted by key, because neighbouring rows share SQLite pages.
             batch.entries = recent.map { ($0.key, $0.value) }.sorted { $0.0 < $1.0 }
             do {
-                // Stale copies need drop records before the batch removes their rows, or advances
-                // the marks (the offsets at which recovery starts to scan) past them.
+                // Stale copies (replaced or failed writes) need drop records in the log before the
+                // batch removes their rows, or advances the marks (the offsets at which recovery
+                // starts to scan) past them. Otherwise recovery could bring them back.
                 try recordStale(&log)
                 try index.write(batch)
                 state.withLock { state in
@@ -135,8 +137,8 @@ extension ChunkStore {
         let cutoff = clocks.wall.milliseconds - ChunkStoreLimits.tombstoneMilliseconds
         let last = TombstonePosition(file: .max, offset: 0)
         guard expiredFile(before: cutoff, last) != nil else { return }
-        // Before a tombstone is removed, its hole must be durable, and so must an index whose
-        // position is past it.
+        // Before a tombstone is removed, the hole punched for its chunk must be durable, and so
+        // must an index whose position in the tombstone log is past it.
         syncHoles()
         flush()
         guard failure == nil else { return }

@@ -14,6 +14,7 @@ package struct ChunkReader: Sendable {
     package var chunk: ChunkID { header.chunk }
     /// The encrypted size of the whole copy or fragment.
     package var bytes: Int { header.payloadBytes }
+    /// The owner record: an encrypted description of the object that the chunk belongs to.
     package var owner: [UInt8] { header.owner }
     /// `nil` exactly if the chunk is replicated.
     package var fragment: FragmentInfo? { header.fragment }
@@ -34,7 +35,7 @@ package struct ChunkReader: Sendable {
         _ blocks: Range<Int>, into buffer: UnsafeMutableRawBufferPointer
     ) throws(ChunkStoreError) {
         do { try readInPlace(blocks, into: buffer) } catch {
-            // A rewrite of its segment may have moved the chunk since it was opened.
+            // Compaction (``SegmentRewrite``) may have moved the chunk since it was opened.
             guard error == .corrupt(chunk), try store.entry(of: chunk)?.location != location else {
                 throw error
             }
@@ -138,7 +139,7 @@ extension ChunkStore {
                 state.withLock { $0.cache.put(chunk, location) }
                 return reader
             } catch {
-                // A rewrite of its segment may have moved the chunk since the look-up.
+                // Compaction may have moved the chunk since the lookup.
                 guard let moved = try entry(of: chunk)?.location, moved != location else {
                     throw error
                 }
@@ -164,7 +165,8 @@ extension ChunkStore {
         return ChunkReader(store: self, header: header, location: location, file: file)
     }
 
-    /// The chunk's location according to the recent changes or the cache; it may be stale.
+    /// The chunk's location according to memory alone: the changes that the index does not have
+    /// yet, or the cache. It may be stale.
     private func cachedLocation(_ chunk: ChunkID) -> ChunkLocation? {
         state.withLock { state in
             if let recent = state.recent[chunk] { return recent.location }

@@ -15,10 +15,11 @@ struct PunchedHoles: Sendable {
     var unsyncedCount = 0
     /// When the oldest unsynced hole was punched.
     var since: UInt64?
-    /// The extents of all records before this position are holes, or were removed with their
-    /// segment.
+    /// The extents of all tombstone log records before this position are holes, or were removed
+    /// with their segment.
     var punched: TombstonePosition
-    /// An extent could not be freed, so the index's position must stay, and the next start retries.
+    /// An extent could not be freed on a full disk. The index's position in the log must then not
+    /// advance, so that the next start retries.
     var isStuck = false
     var filled: FilledHoles = FilledHoles()
 
@@ -34,7 +35,8 @@ struct PunchedHoles: Sendable {
 /// 1. Sync a tombstone log record for the extent.
 /// 2. Acknowledge the delete, and punch the hole.
 /// 3. Sync the segment, periodically.
-/// 4. Advance the index's position past the record. The record's file is removed after 30 days.
+/// 4. Advance the index's position, from which recovery replays the log, past the record. The
+///    record's file is removed after 30 days.
 ///
 /// After a crash between steps 1 and 4, recovery applies the record again. An extent is never
 /// reallocated while a record refers to it.
@@ -146,7 +148,8 @@ extension ChunkStore {
 
     /// Removes a segment's file if it has no live chunks. The caller holds ``holes``. Blocks.
     ///
-    /// - Returns: Whether the segment is gone.
+    /// - Returns: Whether the segment is gone. Also `true` if the removal failed, which stops the
+    ///   store.
     func removeIfDead(_ number: UInt32) -> Bool {
         guard state.withLock({ $0.segments.beginRemovalIfDead(number) }) else {
             return state.withLock { $0.segments[number] == nil }

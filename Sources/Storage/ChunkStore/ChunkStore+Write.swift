@@ -22,6 +22,7 @@ struct PendingCommit: Sendable {
     let chunk: ChunkID
     let headerBytes: Int
     let payloadBytes: Int
+    /// Whether the write supersedes a stored copy of the chunk.
     let replaces: Bool
     let source: Source
     let done: ChunkWriteDone
@@ -69,8 +70,10 @@ extension ChunkStore {
     ///
     /// - Parameters:
     ///   - payload: Encrypted blocks, 1...``ChunkStoreLimits/smallBytesMax`` bytes; copied.
-    ///   - owner: At most ``Limits/ownerRecordBytesMax`` bytes, opaque.
-    ///   - fragment: Required if the id names an erasure profile.
+    ///   - owner: An encrypted description of the chunk's object, opaque here. At most
+    ///     ``Limits/ownerRecordBytesMax`` bytes.
+    ///   - fragment: The slot (index in the stripe) and chunk size. Required if the id names an
+    ///     erasure profile.
     ///   - replacing: Writes even if the chunk is already stored, to replace a corrupt copy.
     ///   - checksum: The CRC-32C that the payload must have.
     package func write(
@@ -142,7 +145,8 @@ extension ChunkStore {
     ///
     /// - Parameters:
     ///   - fragment: Required if the id names an erasure profile.
-    ///   - replacing: Also replaces a fragment of another slot.
+    ///   - replacing: Writes even if the chunk is already stored, also as a fragment of another
+    ///     slot.
     ///   - pages: From ``makePages(for:bytes:owner:fragment:)`` with the same arguments.
     ///   - isRewrite: Part of a ``SegmentRewrite``, which may use the reserved free space.
     /// - Returns: `nil` if the chunk is already stored with this length and slot.
@@ -172,6 +176,7 @@ extension ChunkStore {
         }
         if let fragment { try ensureVersion(for: fragment) }
         let kind = SegmentKind(of: chunk, payloadBytes: bytes)
+        // The lock keeps `prefill` from writing its zeros over a new small extent.
         let extent =
             kind == .large
             ? try allocateExtent(extentBytes, kind: kind, isRewrite: isRewrite)
@@ -225,6 +230,8 @@ extension ChunkStore {
     }
 
     /// Registers the write as in flight and reserves its space.
+    ///
+    /// - Parameter imageBytes: The memory that a small write holds until its commit; 0 if streamed.
     private func registerWrite(
         _ chunk: ChunkID, slot: Int? = nil, extentBytes: Int, imageBytes: Int,
         isRewrite: Bool = false
@@ -347,7 +354,8 @@ extension ChunkStore {
         /// Payload without a header, which no scan mistakes for a chunk. It needs no drop record,
         /// so a power loss may keep it from being freed.
         case payload
-        /// A valid header. The extent is a stale copy and needs a drop record.
+        /// A valid header, which recovery would take for a chunk. The extent is a stale copy, and
+        /// needs a drop record in the tombstone log.
         case header
     }
 

@@ -4,7 +4,9 @@ import Synchronization
 
 /// Stores a storage node's chunks on one disk. Chunks are appended to large segment files and
 /// located through a SQLite index. A write or delete is acknowledged only once it is on stable
-/// storage.
+/// storage. Each chunk occupies an *extent*, a run of whole pages in a segment. Removals are
+/// recorded in the tombstone log: a *delete* is final, whereas a *drop* removes only the local
+/// copy.
 ///
 /// Synchronous calls may block, so run them on the store's disk threads, whose queues are bounded
 /// (``onReadThread(_:)``, ``onWriteThread(for:_:)``). ``write(_:owner:payload:replacing:done:)``
@@ -14,7 +16,8 @@ package final class ChunkStore: Sendable {
     /// The in-flight writes of one chunk.
     struct InFlightWrites {
         var count = 0
-        /// The fragment's slot, which all these writes share; `nil` for a replicated chunk.
+        /// The fragment's slot (index in the erasure-coded stripe), which all these writes share;
+        /// `nil` for a replicated chunk.
         var slot: Int?
         /// The chunk was deleted while these writes were in flight, so they must fail.
         var isDeleted = false
@@ -59,6 +62,8 @@ package final class ChunkStore: Sendable {
         var isUsingReserve: Bool = false
         var counters: ChunkStoreCounters
         var corrupt = CorruptCopies()
+        /// Set if a file was changed from outside or the index is corrupt; the owner then reopens
+        /// the store.
         var fileDamage: String?
         var sizes: ChunkSizes?
         /// Rows that the index has received since `sizes` was sampled.
@@ -73,12 +78,13 @@ package final class ChunkStore: Sendable {
     let index: ChunkIndex
     let indexPath: String
     let files: SegmentFiles
+    /// Persists that acknowledged copies may have been lost, until they are repaired.
     let damageRecord: DamageRecord
     /// Held during a check of all files.
     let fileCheck = Mutex(FileCheck())
-    /// Held while the index is frozen.
+    /// Held while the index is frozen and copied to add page checksums.
     let indexConversion = Mutex<Void>(())
-    /// Used only by the maintenance thread.
+    /// The progress of compaction. Used only by the maintenance thread.
     let rewrite: Mutex<SegmentRewrite> = Mutex(SegmentRewrite())
     let pageMemory = PageMemoryPool()
     let state: Mutex<State>
@@ -87,7 +93,7 @@ package final class ChunkStore: Sendable {
     /// Held while zeros are written ahead of small chunks: see ``prefill(after:)``.
     let prefilled = Mutex(Prefilled())
     /// The highest format version that this process has synced to the file `store`: see
-    /// ``allow(_:)``.
+    /// ``ensureVersion(for:)``.
     let raisedVersion = Mutex<UInt16>(0)
     /// Owns the tombstone log. Also held while the index is written, and by a delete from its
     /// lookup to its update, so that no location moves from the recent changes to the index during
@@ -178,7 +184,7 @@ package final class ChunkStore: Sendable {
         writeThreads[Int(chunk.low % UInt64(writeThreads.count))].offer(job)
     }
 
-    /// ``DiskThread/progress`` of the threads that clients wait for.
+    /// For stall detection: ``DiskThread/progress`` of the threads that clients wait for.
     package var threadProgress: [UInt64?] {
         (readThreads + writeThreads + committers.values.map(\.thread)).map(\.progress)
     }
@@ -243,7 +249,7 @@ package final class ChunkStore: Sendable {
     /// since, sorted by id.
     package var corruptChunks: [ChunkID] { state.withLock { $0.corrupt.all }.sorted() }
 
-    /// The corrupt chunks that were passed to ``noteIrreparable(_:)``.
+    /// The corrupt chunks of which no other node has a good copy: see ``noteIrreparable(_:)``.
     package var irreparableChunks: Set<ChunkID> { state.withLock { $0.corrupt.irreparable } }
 
     /// Whether there is buffer memory for another large write. Repair writes skip this check,

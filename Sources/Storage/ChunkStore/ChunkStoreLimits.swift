@@ -35,7 +35,7 @@ package enum ChunkStoreLimits {
     static let waitingImageBytesMin: Int = 16 << 20
     /// The most small chunks in one vectored write.
     static var piecesPerWriteMax: Int { ProcessOverrides.limit(64, tight: 1) }
-    /// A large write goes to the disk in pieces of this size.
+    /// A large write goes to the disk in pieces of this size, called windows.
     static var writeWindowBytes: Int {
         ProcessOverrides.limit(usualWindowBytes, tight: 16 * alignment)
     }
@@ -51,8 +51,8 @@ package enum ChunkStoreLimits {
     package static let readThreadCount = 3
     package static let repairThreadCount = 2
     package static let writeThreadCount = 2
-    /// Recent changes are flushed to the index once they reach this count, `recentBytesFlush` of
-    /// payload, or `recentAgeMilliseconds` of age.
+    /// Recent changes (durable writes and deletes that the index lacks) are flushed to it once they
+    /// reach this count, `recentBytesFlush` of payload, or `recentAgeMilliseconds` of age.
     static var recentCountFlush: Int { ProcessOverrides.limit(2048, tight: 1) }
     static let recentBytesFlush = 512 << 20
     static let recentAgeMilliseconds: UInt64 = 2_000
@@ -75,7 +75,8 @@ package enum ChunkStoreLimits {
     /// The size of a tombstone file, which holds a header and records of 64 bytes.
     static let tombstoneFileBytes = 4 << 20
     /// How long tombstones are kept. A node that was down for longer cannot learn of all deletes
-    /// from other nodes' tombstones, and must check its chunks against the catalogue instead.
+    /// from other nodes' tombstones, and must check its chunks against the catalogue (the cluster's
+    /// metadata) instead.
     package static let tombstoneMilliseconds: Int64 = 30 * 24 * 3600 * 1000
     /// The most ids in one delete.
     package static let deleteCountMax = 1_000
@@ -85,11 +86,12 @@ package enum ChunkStoreLimits {
     /// After a power loss, recovery punches the unsynced ones again.
     static var unsyncedHolesMax: Int { ProcessOverrides.limit(16_384, tight: 1) }
     static let unsyncedHolesMilliseconds: UInt64 = 60_000
-    /// The most stale copies that may wait for a drop record. Beyond it writes fail with `full`,
-    /// because only a full disk keeps records from being written.
+    /// The most stale copies (replaced or failed writes) that may wait for their record in the
+    /// tombstone log. Beyond it writes fail with `full`, because only a full disk keeps records
+    /// from being written.
     static let staleCopiesMax = 65_536
-    /// The most extents that may wait for their holes. Beyond it the delete thread punches them
-    /// itself.
+    /// The most dead extents that may wait for their holes to be punched. Beyond it the delete
+    /// thread punches them itself.
     static var buriedMax: Int { ProcessOverrides.limit(16_384, tight: 2) }
     /// Rows per transaction in recovery: enough for several per partition, whose rows share a page.
     static var scannedRowsMax: Int { ProcessOverrides.limit(recentCountMax, tight: 1) }
@@ -105,7 +107,8 @@ package enum ChunkStoreLimits {
     static let sampledPartitionsMax = 256
     static let sampledPerPartitionMax = 16
 
-    /// The shortest time for which lookups reuse the result of a file check.
+    /// The shortest time for which lookups reuse the result of a check for files that were changed
+    /// from outside.
     static let fileCheckMilliseconds: UInt64 = 20
     /// On a store with many files, routine checks take at most one part in this many of the time.
     static let routineCheckDivisor: UInt64 = 100

@@ -1,8 +1,12 @@
 import Core
 import Synchronization
 
-/// A streamed write of one chunk, created by `ChunkStore.beginWrite`. Append the pieces in order,
-/// then end it with either ``commit(_:)`` or ``abort()``. Use it from one caller at a time.
+/// A streamed write of one chunk into its extent (the pages of a segment file that are allocated to
+/// it), created by `ChunkStore.beginWrite`. Append the pieces in order, then end it with either
+/// ``commit(_:)`` or ``abort()``. Use it from one caller at a time.
+///
+/// A disk error other than a full disk poisons the store: it acknowledges nothing more until it is
+/// reopened.
 package final class ChunkWrite: Sendable {
     private struct State {
         /// The header may be on disk, so a recovery scan could mistake the extent for a chunk.
@@ -13,8 +17,11 @@ package final class ChunkWrite: Sendable {
     private let store: ChunkStore
     private let header: ExtentHeader
     private let extent: Extent
+    /// Whether this write supersedes a stored copy of the chunk: one that is corrupt, is another
+    /// erasure-coded fragment, or is being moved by compaction.
     private let replaces: Bool
     private let file: any ChunkFile
+    /// Collects the bytes in fixed-size buffers, each of which goes to the disk in one write.
     private let pages: ExtentPages
     private let state = Mutex(State())
 
@@ -34,7 +41,7 @@ package final class ChunkWrite: Sendable {
 
     deinit { abort() }
 
-    /// Writes the next bytes. Blocks.
+    /// Buffers the next bytes, and writes the buffers that are full. Blocks.
     ///
     /// - Throws: ``ChunkStoreError/invalid(_:_:)`` for more bytes than announced. After any error,
     ///   the caller must call ``abort()``.
@@ -43,7 +50,8 @@ package final class ChunkWrite: Sendable {
         try flush()
     }
 
-    /// Writes the buffers (windows) that are full. Blocks.
+    /// Writes the buffers that are full. Only a caller that appends to the ``ExtentPages`` directly
+    /// needs this. Blocks.
     package func flush() throws(ChunkStoreError) {
         try state.withLock { state throws(ChunkStoreError) in
             precondition(!state.isEnded, "a write that has ended takes no bytes")
@@ -125,6 +133,10 @@ package final class ChunkWrite: Sendable {
         if isFirst { releaseExtent(hasHeader: hasHeader) }
     }
 
+    /// Frees the extent of a write that stored no chunk.
+    ///
+    /// - Parameter hasHeader: Whether the header may be on disk. Recovery could then take the
+    ///   extent for a chunk, so the store first logs it as dropped. Payload alone needs no record.
     private func releaseExtent(hasHeader: Bool) {
         store.state.withLock { ChunkStore.unregisterWrite(chunk, in: &$0) }
         store.abandon(extent, of: chunk, hasHeader ? .header : .payload)

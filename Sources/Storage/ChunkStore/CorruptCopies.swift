@@ -1,7 +1,8 @@
 import Core
 
 /// The copies that were found corrupt and have not been replaced, removed or read correctly since.
-/// It holds at most ``ChunkStoreLimits/corruptCountMax``; the scrub finds any others again.
+/// It holds at most ``ChunkStoreLimits/corruptCountMax``; the scrub, which periodically verifies
+/// every copy, finds any others again.
 struct CorruptCopies: Sendable {
     private(set) var all: Set<ChunkID> = []
     /// The corrupt chunks of which no other node has a good copy. The census (the scheduled part of

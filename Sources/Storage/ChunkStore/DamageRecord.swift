@@ -1,7 +1,7 @@
 import Core
 import Synchronization
 
-/// Notes that the store may have lost copies that it acknowledged, and that repair has not fetched
+/// States that the store may have lost copies that it acknowledged, and that repair has not fetched
 /// them from other nodes yet.
 package struct StoreDamage: Equatable, Sendable {
     /// The first cause that was found.

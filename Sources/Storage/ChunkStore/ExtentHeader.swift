@@ -22,10 +22,11 @@
 /// |     56 |     4 | payload   | bytes of the copy or fragment                     |
 /// |     60 |     4 | blocks    | number of blocks; the last may be short           |
 /// |     64 |   4·n | checksums | CRC-32C of each block of the payload              |
-/// |        |       | owner     | encrypted note of the chunk's object; opaque here |
+/// |        |       | owner     | names the chunk's object; encrypted, opaque here  |
 ///
-/// Version 2 has two more fields after the owner record, of four bytes each: the fragment's slot,
-/// and the bytes of the whole chunk.
+/// A copy is a whole replicated chunk; a fragment is one part of an erasure-coded one. Version 2
+/// has two more fields after the owner record, of four bytes each: the fragment's slot (its index
+/// in the stripe), and the bytes of the whole chunk.
 struct ExtentHeader: Equatable, Sendable {
     static let version: UInt16 = 1
     static let fragmentVersion: UInt16 = 2

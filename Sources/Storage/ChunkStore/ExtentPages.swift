@@ -1,8 +1,9 @@
 import Core
 import Synchronization
 
-/// The buffer of a large, streamed write. It writes the chunk's extent front to back with direct
-/// I/O, one fixed-size window at a time. The first page, which holds the header, is written last.
+/// The buffer of a large, streamed write. It writes the chunk's extent (its pages in a segment
+/// file) front to back with direct I/O, one *window* (a fixed-size buffer) at a time. The first
+/// page, which holds the header, is written last.
 ///
 /// ```
 /// extent   ├ first page: header, payload ┼──── window ────┼──── window ────┼ rest, zeros ┤
@@ -69,6 +70,7 @@ package final class ExtentPages: Sendable {
 
     private func beginWindow(after memory: PageMemory, _ state: inout State) {
         let next = pool.take()
+        // Carry the first page along, because it is written last.
         next.bytes.copyMemory(from: memory.pages(0..<PageMemory.pageBytes))
         state.full.append((memory, state.windowStart))
         state.windowStart += state.used - PageMemory.pageBytes

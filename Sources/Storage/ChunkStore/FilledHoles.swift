@@ -22,6 +22,7 @@ struct FilledHoles: Sendable {
     /// Whether dead extents occupy more than a 64th of the file on disk. That much is tolerated for
     /// the file system's own blocks and for aborted writes.
     static func isWorthReading(_ segment: SegmentTable.Segment, _ file: FileStatus) -> Bool {
+        // Below the mark, every write has ended, so all bytes that are not live are dead.
         let dead: Int = segment.mark - ChunkStoreLimits.segmentHeaderBytes - segment.liveBytes
         let unallocated: Int = max(0, file.bytes - file.allocatedBytes)
         return dead - unallocated > file.bytes / 64
@@ -87,7 +88,8 @@ extension ChunkStore {
             else { return nil }
             return ChunkStoreLimits.segmentHeaderBytes
         }
-        // No write is in flight below the mark, and none begins there.
+        // The mark is the offset of the first write in flight, or else the end of the allocated
+        // space. No write begins below it, so zeros there cannot be about to receive data.
         guard offset < segment.mark else { return nil }
         let file: any ChunkFile = try files.file(number)
         let end: Int = (offset / FilledHoles.windowBytes + 1) * FilledHoles.windowBytes

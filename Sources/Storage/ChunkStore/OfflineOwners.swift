@@ -3,7 +3,7 @@ import SQLite
 
 extension ChunkStore {
     /// Reads the owner records of these chunks from a store that is not running, for offline
-    /// recovery. An owner record is the encrypted note of the object that a chunk belongs to.
+    /// recovery. An owner record is an encrypted description of the object that a chunk belongs to.
     /// Chunks that are not found are omitted, and none is modified. Blocks.
     package static func ownerRecords(of chunks: [ChunkID], in directory: String) throws -> [ChunkID:
         [UInt8]]
@@ -20,7 +20,8 @@ extension ChunkStore {
             else { continue }
             records[chunk] = header.owner
         }
-        // After a crash, the index lacks the chunks beyond each segment's mark, so scan for those.
+        // After a crash, the index may lack the chunks beyond each segment's mark (the offset up to
+        // which it is complete), so scan for those.
         let wanted: Set<ChunkID> = Set(chunks)
         for name in try disk.list() {
             guard let number = SegmentHeader.number(ofFile: name),

@@ -5,7 +5,8 @@ import Core
 /// truncated only after its seal is durable. A segment's tail is the chunk that was written
 /// furthest into it.
 extension Recovery {
-    /// Unindexes the chunks that are no longer in their segment file, and closes such segments.
+    /// Unindexes the chunks that are no longer in their segment file, and stops appending to such
+    /// segments.
     /// Costs one small read per segment, and a pass over the index for each group of damaged ones.
     mutating func forgetTruncated() throws {
         let sums = try index.sums()
@@ -19,6 +20,8 @@ extension Recovery {
                 !segment.header.isSealed && size < segment.header.bytes
                 || tails[number].map { (try? file.lacksEnd(of: $0)) == true } ?? false
             if isTruncated { damage.record("\(SegmentHeader.fileName(number)) was truncated") }
+            // A short file alone proves no loss, because the index's end also covers extents that
+            // hold no chunk. Such a segment is checked chunk by chunk.
             let isShort = size < sums.segments[number]?.end ?? 0
             found[number]!.next = min(segment.next, size)
             if isTruncated { found[number]!.isDamaged = true }
@@ -56,6 +59,7 @@ extension Recovery {
             }
         }
         if let gap, let identity = found[number]?.header.identity {
+            // Remember the offset, so that later starts scan from there for chunks that reappear.
             try index.recordGap(SegmentMark(segment: number, identity: identity, offset: gap))
             damage.record("\(SegmentHeader.fileName(number)) was truncated or overwritten")
             counters.lostChunks += UInt64(lost.count)
@@ -87,8 +91,8 @@ extension Recovery {
         counters.lostChunks += UInt64(lost)
     }
 
-    /// Records damage if the tombstone file ends before the position that the index has stored. The
-    /// tombstones themselves survive in the index.
+    /// Records damage if the tombstone file ends before the position up to which the index has
+    /// applied it. The tombstones themselves survive in the index.
     func checkTombstones() throws {
         guard position.offset > SegmentHeader.byteCount else { return }
         let name = TombstoneLog.fileName(position.file)

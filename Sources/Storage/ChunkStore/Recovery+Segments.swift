@@ -5,6 +5,8 @@ import Core
 extension Recovery {
     /// - Parameter names: The files in the store's directory.
     mutating func recover(_ names: [String]) throws {
+        // Without trusted totals, the index does not know how far each segment was allocated. All
+        // tombstone files are then read, so that no extent that a record names is reused.
         let hasEnds = try index.prepareSums()
         let (marks, position) = try index.marks()
         self.position = position
@@ -53,10 +55,13 @@ extension Recovery {
                 throw ChunkStoreError.unusable("\(name) belongs to another store")
             }
             if !header.isSealed {
+                // After a crash, the header may be only in the page cache.
                 try file.writeAgain(0..<SegmentHeader.byteCount)
                 unsynced.insert(number)
             }
             let isKnown = mark?.identity == header.identity
+            // A mark with another identity means that the rows are those of an earlier segment with
+            // this number.
             if mark != nil, !isKnown { _ = try index.forget(segments: [number]) }
             let from = isKnown ? max(start, mark?.offset ?? 0) : start
             return FoundSegment(header: header, mark: from, next: from)
@@ -80,6 +85,8 @@ extension Recovery {
                 segments.skipNumbers(through: number)
                 return nil
             }
+            // Only the header is damaged. Keep the chunks, under a substitute header;
+            // `hasBadHeader` keeps new ones out.
             let header = SegmentHeader(
                 kind: .large, number: number, store: self.identity, identity: identity,
                 bytes: size)
@@ -117,6 +124,8 @@ extension Recovery {
         found[place.extent.segment]?.header.identity == place.identity
     }
 
+    /// Replays one tombstone log record. A delete applies to its chunk, and a drop (the removal of
+    /// one copy) only to the extent that it names.
     private mutating func apply(
         _ record: TombstoneRecord, _ markOf: [UInt32: SegmentMark]
     ) throws {
@@ -191,7 +200,8 @@ extension Recovery {
         found[number]!.unreadableFrom = unreadableFrom
     }
 
-    /// Indexes again the chunks that an earlier start found missing, if they are intact now.
+    /// Indexes again the chunks that an earlier start found missing, if they are intact now. A gap
+    /// is the offset in a segment from which they were missing.
     private mutating func searchGaps() throws {
         for gap in try index.gaps() {
             let number: UInt32 = gap.segment
@@ -247,8 +257,8 @@ extension Recovery {
         case nil, .dropped: batch[chunk] = .stored(location)
         case .stored(let former) where former == location: break
         case .stored(let former):
-            // The chunk was rewritten, because the old copy was corrupt or of another slot. The
-            // later extent wins.
+            // The chunk was written again, to replace a corrupt copy or another fragment, or by
+            // compaction. The later extent wins.
             let isLater =
                 (former.segment, former.offset) < (location.segment, location.offset)
             queueForFreeing(chunk, isLater ? former.extent : location.extent)
@@ -320,6 +330,7 @@ extension Recovery {
     /// Stores the marks and the tombstone log position, from which the next recovery starts. That
     /// requires all found chunks to be indexed and all dead extents to be durably freed.
     private mutating func writeMarks() throws {
+        // Some extents could not be freed, so the next recovery must find them again.
         guard stale.isEmpty else { return }
         let marks = found.sorted { $0.key < $1.key }.map { number, segment in
             SegmentMark(

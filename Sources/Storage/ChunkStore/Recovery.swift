@@ -11,8 +11,9 @@ import SQLite
 /// 2. Open the index. Replace it with an empty one if it is missing, damaged, of another version,
 ///    or older than the oldest remaining tombstone file.
 /// 3. Read the header of each segment file, and check that it belongs to this store.
-/// 4. Apply the records after the index's position: a delete to its chunk, a drop only to the
-///    extent in the record. Earlier files are skipped if the index's totals can be trusted.
+/// 4. Apply the records after the index's position: a delete to its chunk, a drop (the removal of
+///    one copy) only to the extent in the record. Earlier files are skipped if the index's totals
+///    can be trusted.
 /// 5. Scan each segment from its mark, skipping dropped extents. In an unsealed segment, and
 ///    everywhere during an index rebuild, accept an extent only if its payload matches its
 ///    checksums.
@@ -123,6 +124,7 @@ struct Recovery {
             do {
                 let store = try SegmentHeader.decode(bytes, versions: StoreFile.versions).store
                 if !isUsed {
+                    // The process that created the file may have crashed before its sync.
                     try file.writeAgain(0..<SegmentHeader.byteCount)
                     try file.sync()
                 }
@@ -164,11 +166,14 @@ struct Recovery {
     /// The file in which ``IndexDamage`` records that the index needs a check or rebuild.
     static func markerPath(ofIndex path: String) -> String { path + ".damaged" }
 
+    /// - Parameter oldestTombstones: The number of the oldest tombstone file, if there is any.
     /// - Returns: The index, whether it was newly created, and whether the old one was lost to
     ///   damage.
     private static func openIndex(
         _ path: String, oldestTombstones: UInt32?, isDiskFull: Bool
     ) throws -> (ChunkIndex, isNew: Bool, isLost: Bool) {
+        // After a failed sync by an earlier process, parts of SQLite's write-ahead log may be only
+        // in the page cache.
         try DurableFile.rewriteAndSync(path + "-wal")
         try FileSync.removeDatabase(ChunkStore.conversionPath(ofIndex: path))
         let marker = markerPath(ofIndex: path)

@@ -16,8 +16,10 @@ package enum SegmentKind: UInt16, Sendable, CaseIterable {
     case small = 1
     case large = 2
 
-    /// All fragments count as large, although their sizes differ. The extents of one chunk must be
-    /// of one kind, because recovery decides by their order which replaced the other.
+    /// Chooses the class of a chunk. A chunk that was written again, to replace its copy, can have
+    /// two extents (places in segment files) after a crash. Recovery keeps the one with the higher
+    /// segment number and offset, which is the newer one only within one class. So all fragments of
+    /// erasure-coded chunks count as large, even if one is replaced by one of another size.
     init(of chunk: ChunkID, payloadBytes: Int) {
         self =
             chunk.profile == nil && payloadBytes <= ChunkStoreLimits.smallBytesMax ? .small : .large
@@ -51,8 +53,9 @@ enum HeaderProblem: Error, Equatable {
 struct SegmentHeader: Equatable {
     static let version: UInt16 = 1
     static let byteCount = 64
-    private static let mark: UInt32 = 0x5354_5344
+    private static let magic: UInt32 = 0x5354_5344
 
+    /// `nil` in tombstone files and `store`.
     var kind: SegmentKind?
     var number: UInt32
     var store: StorageIdentity
@@ -64,7 +67,7 @@ struct SegmentHeader: Equatable {
     func encoded() -> [UInt8] {
         var writer = RecordWriter(capacity: Self.byteCount)
         writer.append(UInt32(0))
-        writer.append(Self.mark)
+        writer.append(Self.magic)
         writer.append(version)
         writer.append(kind?.rawValue ?? 0)
         writer.append(number)
@@ -77,6 +80,7 @@ struct SegmentHeader: Equatable {
         return writer.bytes
     }
 
+    /// - Parameter versions: The format versions to accept.
     static func decode(
         _ bytes: [UInt8], versions: ClosedRange<UInt16> = version...version
     ) throws(HeaderProblem) -> SegmentHeader {
@@ -85,12 +89,12 @@ struct SegmentHeader: Equatable {
         if bytes.allSatisfy({ $0 == 0 }) { throw .blank }
         let fields = bytes.withUnsafeBytes { raw in
             (
-                checksum: raw.value(UInt32.self, at: 0), mark: raw.value(UInt32.self, at: 4),
+                checksum: raw.value(UInt32.self, at: 0), magic: raw.value(UInt32.self, at: 4),
                 version: raw.value(UInt16.self, at: 8), kind: raw.value(UInt16.self, at: 10),
                 number: raw.value(UInt32.self, at: 12), bytes: raw.value(UInt64.self, at: 48)
             )
         }
-        guard fields.mark == mark, fields.checksum == CRC32C.of(bytes[4...]) else {
+        guard fields.magic == magic, fields.checksum == CRC32C.of(bytes[4...]) else {
             throw .damaged
         }
         guard versions.contains(fields.version) else { throw .unknownVersion(fields.version) }

@@ -38,7 +38,7 @@ struct SegmentRewrite: Sendable {
 extension ChunkStore {
     /// One step of ``SegmentRewrite``. Blocks.
     func rewriteSegments() {
-        // Wait until ``FilledHoles`` has finished, since punching holes again is cheaper.
+        // Wait until ``FilledHoles`` has punched out the dead extents again, which is cheaper.
         guard failure == nil, holes.withLock({ $0.filled.segments?.isEmpty == true }) else {
             return
         }

@@ -2,7 +2,8 @@
 import Synchronization
 
 /// The in-memory space accounting of a chunk store: which segment files exist, how much of each is
-/// allocated, and how much of that holds live chunks. Does no I/O.
+/// allocated, and how much of that holds live chunks. Each chunk occupies an extent, a run of whole
+/// pages. Does no I/O.
 ///
 /// One segment of each kind is *active* and receives new extents. When full it is *retired*, and
 /// once its last write has ended it is *sealed*.
@@ -24,7 +25,8 @@ struct SegmentTable: Sendable {
         var liveBytes = 0
         /// Offsets of extents that are being written, ascending.
         var inFlightOffsets: [Int] = []
-        /// The number of dead extents that still need a drop record in the tombstone log.
+        /// The number of stale copies: extents that were replaced or whose write failed, and that
+        /// still need a drop record in the tombstone log.
         var staleCount = 0
         /// Its file is being removed.
         var isBeingRemoved = false
@@ -224,7 +226,8 @@ struct SegmentTable: Sendable {
         removed.insert(number)
     }
 
-    /// Returns and clears the segment changes that the index does not have yet.
+    /// Returns and clears the segment changes that the index does not have yet: each changed
+    /// segment's mark and end of allocated space, and the removed segments.
     mutating func takeChanges() -> (
         marks: [SegmentMark], ends: [UInt32: Int], removed: [UInt32]
     ) {

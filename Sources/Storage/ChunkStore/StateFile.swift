@@ -1,8 +1,8 @@
 import Core
 import Foundation
 
-/// A small checksummed file for a node's state, such as the scrub position. Each write replaces it
-/// atomically. All calls block.
+/// A small checksummed file for a node's state, such as the progress of its checksum verification
+/// (scrub). Each write replaces it atomically. All calls block.
 ///
 /// | offset | bytes | field                            |
 /// |-------:|------:|----------------------------------|

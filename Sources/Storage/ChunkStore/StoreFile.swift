@@ -3,8 +3,8 @@ import Core
 /// The file `store`: a ``SegmentHeader`` with the store's identity and format version. The version
 /// is raised only when the store first needs it, so that older binaries can open it until then.
 enum StoreFile {
-    /// The store may hold fragments. A binary that knows only version 1 would skip their extents
-    /// and reuse the space, so it must not open the store.
+    /// The store may hold fragments of erasure-coded chunks. A binary that knows only version 1
+    /// would skip their extents and reuse the space, so it must not open the store.
     static let fragmentVersion: UInt16 = 2
     /// The store may hold fragments of small chunks, which a binary that knows only version 2 would
     /// treat as damaged.

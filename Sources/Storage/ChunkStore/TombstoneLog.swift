@@ -62,7 +62,8 @@ struct TombstoneLog {
     /// Appends the records and syncs them, so that they are durable when this returns.
     ///
     /// - Parameter records: At most ``recordsPerFile``.
-    /// - Throws: ``DiskError/full`` before anything was written; other errors poison the store.
+    /// - Throws: ``DiskError/full`` before anything was written. After any other error, the caller
+    ///   must stop the store.
     mutating func append(_ records: [TombstoneRecord]) throws(DiskError) {
         let bytes = records.count * TombstoneRecord.byteCount
         precondition(records.count <= recordsPerFile, "a group fits one file")
@@ -140,8 +141,8 @@ struct TombstoneLog {
     /// - Parameters:
     ///   - position: The index reflects all records before it.
     ///   - isAllNeeded: Also reads the files before `position`, which cover 30 days.
-    ///   - unreadable: Reads past bad pages. If a record is lost, the sweep of unreferenced chunks
-    ///     deletes its chunk again.
+    ///   - unreadable: Reads past bad pages. If a record is lost, the sweep (the periodic deletion
+    ///     of chunks that no object refers to) deletes its chunk again.
     ///   - found: Receives each record in order, and whether it is after `position`. The record is
     ///     on stable storage by then.
     /// - Returns: The number of damaged records that are followed by valid ones.

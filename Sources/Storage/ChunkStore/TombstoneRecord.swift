@@ -1,7 +1,7 @@
 import Core
 
 /// A record of the ``TombstoneLog``: a chunk was deleted permanently, or one copy was dropped from
-/// this node. Fields are little-endian.
+/// this node. It names the extent (the pages of a segment file) to free. Fields are little-endian.
 ///
 /// | offset | bytes | field    | content                                          |
 /// |-------:|------:|----------|--------------------------------------------------|
