@@ -4,7 +4,7 @@ import Synchronization
 
 /// Buffers a stream's incoming events between the event loop and one async reader, so that the
 /// reader takes bytes that have already arrived without a thread hop. ``ClientStream`` and
-/// ``ServerCall`` use it. Flow control bounds it to one window of bytes.
+/// ``ServerCall`` use it. It holds at most the stream's flow-control window of bytes.
 final class BodyMailbox: Sendable {
     private struct State {
         var isStarted = false

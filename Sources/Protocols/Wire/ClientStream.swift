@@ -36,7 +36,7 @@ package final class ClientStream: Sendable {
         try await stream.write(bytes)
     }
 
-    /// Queues raw bytes without waiting.
+    /// Queues raw bytes without waiting. `end` marks them as the last.
     /// - Returns: `false` if the queue has reached its high-water mark. The caller should then wait
     ///   for ``onWritable(_:)``.
     @discardableResult package func enqueue(_ bytes: ByteBuffer, end: Bool = false) -> Bool {

@@ -5,8 +5,9 @@ import NIOSSL
 import SwiftASN1
 import X509
 
-/// The cluster's certificate authority (CA). Its key is derived from `CLUSTER_SECRET`, so every
-/// node with the secret acts as the same CA and no key file is needed.
+/// The cluster's certificate authority (CA). Its key is derived from the shared secret in the
+/// setting `CLUSTER_SECRET`, so every node with the secret acts as the same CA and no key file is
+/// needed.
 ///
 /// ```
 /// CLUSTER_SECRET ──HKDF-SHA256──▶ P-256 key ──signs──▶ node certificates (24 h)

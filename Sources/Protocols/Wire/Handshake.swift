@@ -25,6 +25,7 @@ enum Handshake {
     /// The versions of the node protocol that this binary supports.
     static let versions: ClosedRange<UInt32> = 1...1
 
+    /// - Parameter lane: The connection's traffic class, control or bulk.
     static func hello(
         identity: PeerIdentity, cluster: ClusterID?, lane: Lane, settings: WireSettings
     ) -> ProtoHello {

@@ -2,9 +2,9 @@ import Synchronization
 
 /// The highest incarnation of its cluster that a node knows of. Thread-safe.
 ///
-/// Each restore or recovery raises the incarnation number. Coordinators of an earlier incarnation
-/// may still form a quorum under the same cluster id, so all calls to and from them are refused,
-/// except formation probes.
+/// The incarnation is a number that each restore or recovery of the cluster raises. Coordinators of
+/// an earlier incarnation may still form a quorum under the same cluster id, so all calls to and
+/// from them are refused, except the probes with which nodes look for a cluster (`formationProbe`).
 package final class Incarnation: Sendable {
     /// Part of the protocol: released nodes recognize the refusal by this text.
     static let refusal = "was superseded by a restore or recovery"

@@ -6,8 +6,10 @@ import Synchronization
 /// node protocol. It covers only the common case: on `nil`, the caller falls back to
 /// `catalogue.query`.
 package struct LocalLookup: Sendable {
-    /// Calls `done` once, with the range's response to a `GetObject` query, or with `nil` if the
-    /// fast path cannot serve it.
+    /// Calls `done` once, with the response to a `GetObject` query, or with `nil` if the fast path
+    /// cannot serve it. `range` is the Raft group that holds the object's metadata. `seenIndex` is
+    /// its highest log index that the caller knows to be committed; a leader that has committed
+    /// less must not respond.
     package typealias Handler =
         @Sendable (
             _ range: RangeID, _ query: [UInt8], _ seenIndex: UInt64, _ deadline: NIODeadline,
@@ -50,7 +52,8 @@ package struct LocalLookup: Sendable {
 extension WirePool {
     package var hasLocalNodes: Bool { configuration.localNodes != nil }
 
-    /// - Returns: `nil` unless the node runs in this process, and would accept a query.
+    /// - Returns: `nil` unless the node runs in this process and would accept a query: it is in the
+    ///   same cluster, and not from before a restore or recovery (an earlier incarnation).
     package func localLookup(on node: NodeID) -> LocalLookup? {
         guard identity.role == .gateway, let server = configuration.localNodes?.server(node),
             server.certificates.identity.node == node,

@@ -5,12 +5,13 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package let rawValue: UInt16
     package init(rawValue: UInt16) { self.rawValue = rawValue }
 
-    // Catalogue and consensus.
+    // Consensus, and the catalogue (the cluster's replicated metadata).
     package static let raft = Method(rawValue: 1)
     package static let raftSnapshot = Method(rawValue: 2)
     package static let raftResume = Method(rawValue: 3)
     package static let propose = Method(rawValue: 10)
     package static let query = Method(rawValue: 11)
+    /// A storage node's search for chunks that no object refers to, which it then deletes.
     package static let sweep = Method(rawValue: 12)
     package static let compare = Method(rawValue: 13)
     package static let backup = Method(rawValue: 14)
@@ -18,6 +19,7 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let digest = Method(rawValue: 16)
     package static let confirmedQuery = Method(rawValue: 17)
     // Cluster.
+    /// The long poll by which every node follows the cluster's nodes, buckets, keys and map.
     package static let watch = Method(rawValue: 20)
     package static let heartbeat = Method(rawValue: 21)
     package static let status = Method(rawValue: 22)
@@ -25,7 +27,7 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let repairStatus = Method(rawValue: 24)
     package static let consumption = Method(rawValue: 25)
     package static let trace = Method(rawValue: 26)
-    // Formation. These may be called before a cluster exists.
+    // Formation: the creation of a new cluster. These may be called before a cluster exists.
     package static let formationProbe = Method(rawValue: 30)
     package static let formationPropose = Method(rawValue: 31)
     package static let formationDecide = Method(rawValue: 32)

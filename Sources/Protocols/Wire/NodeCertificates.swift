@@ -7,10 +7,11 @@ import X509
 
 /// The certificate, trusted CAs and TLS contexts with which one node authenticates to its peers.
 ///
-/// A node with `CLUSTER_SECRET` issues its own certificate. It renews it after half of its
-/// lifetime, or if it was issued while the clock was ahead, because peers would reject it as not
-/// yet valid. A node with a join token gets its certificate from a coordinator: see ``Credential``.
-/// A new certificate does not affect established connections.
+/// A node with `CLUSTER_SECRET`, the shared secret from which the CA's key is derived, issues its
+/// own certificate. It renews it after half of its lifetime, or if it was issued while the clock
+/// was ahead, because peers would reject it as not yet valid. A node with a join token gets its
+/// certificate from a coordinator (enrolment): see ``Credential``. A new certificate does not
+/// affect established connections.
 package final class NodeCertificates: Sendable {
     struct Contexts: Sendable {
         var client: NIOSSLContext
@@ -220,6 +221,7 @@ private struct TLSContexts {
     let key: [UInt8]
     let authority: [UInt8]
 
+    /// - Parameter mayEnrol: Also builds the context with which this node serves joining nodes.
     func contexts(
         mayEnrol: Bool, useFrom: WallTime, renewAt: WallTime, expiry: WallTime
     ) throws(TrustError) -> NodeCertificates.Contexts {

@@ -6,8 +6,9 @@ import NIOPosix
 import NIOSSL
 import Synchronization
 
-/// Manages one outgoing connection to one peer on one ``Lane``, for ``WirePool``. It dials on first
-/// use, queues calls and one-way messages during the handshake, and backs off after a failure.
+/// Manages one outgoing connection to one peer on one ``Lane`` (traffic class: control or bulk),
+/// for ``WirePool``. It dials on first use, queues calls and one-way messages during the handshake,
+/// and backs off after a failure.
 ///
 /// ```
 ///        call                 HELLO
@@ -91,6 +92,7 @@ final class PeerLink: @unchecked Sendable {
         inbox.perform { self.sendNow(method, message) }
     }
 
+    /// Cancels the calls that were made with this tag: see ``WirePool/cancelCalls(to:tagged:)``.
     func cancel(tagged tag: UInt32) {
         inbox.perform {
             var streams = self.pending
@@ -159,6 +161,7 @@ final class PeerLink: @unchecked Sendable {
     }
 
     private func start(_ stream: WireStream, on connection: WireConnection) {
+        // Refuse to call a coordinator from before a restore or recovery of the cluster.
         if let reason = connection.supersededReason(by: pool.incarnation, of: stream.method) {
             stream.end(.refused(reason))
         } else {
@@ -205,8 +208,9 @@ final class PeerLink: @unchecked Sendable {
         case .waiting(let until, _) where until <= inbox.eventLoop.now:
             state = .idle
         case .ready(let connection, _) where connection.ownCluster == nil:
-            // The HELLO on this connection named no cluster, so the peer accepts only formation
-            // methods on it. Reconnect once this node has joined a cluster.
+            // The HELLO on this connection named no cluster, so the peer accepts on it only the
+            // methods that find or create one (formation). Reconnect once this node has joined a
+            // cluster.
             if MethodRule.of(method)?.isAllowedBeforeFormation != true, pool.cluster() != nil {
                 state = .idle
                 connection.retire()
@@ -305,6 +309,8 @@ extension PeerLink {
             }
     }
 
+    /// - Returns: The address to dial, if known, and the node that must respond there; `nil`
+    ///   accepts any.
     private func resolveTarget() -> (address: String?, expected: NodeID?) {
         switch target {
         case .node(let node): (pool.addressOf(node), node)

@@ -13,8 +13,9 @@ import Synchronization
     import Darwin
 #endif
 
-/// Listens on the one TCP port that the node protocol, node enrolment, direct connections, HTTP and
-/// HTTPS share. `PortSniffer` detects each connection's protocol from its first bytes.
+/// Listens on the one TCP port that the node protocol, enrolment (certificates for joining nodes),
+/// direct connections (chunk reads without TLS), HTTP and HTTPS share. `PortSniffer` detects each
+/// connection's protocol from its first bytes.
 package final class PortListener: Sendable {
     /// Sets up the pipeline of a connection whose first bytes have already been read. They are
     /// replayed through `channelRead` once the returned future completes. Called on the channel's
@@ -43,6 +44,7 @@ package final class PortListener: Sendable {
         package var address: String
         package var group: any EventLoopGroup
         package var logger: Logger
+        /// Serves the node protocol.
         package var wire: WireServer?
         /// If several nodes share the port, returns the server of the node that the client names.
         package var sharedWire: (@Sendable (NodeID?) -> WireServer?)?

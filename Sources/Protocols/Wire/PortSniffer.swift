@@ -116,6 +116,7 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
         return true
     }
 
+    /// Runs `initialize` to install the protocol's handlers, then replays the buffered bytes.
     private func handOver(
         _ context: ChannelHandlerContext, _ initialize: () -> EventLoopFuture<Void>
     ) {

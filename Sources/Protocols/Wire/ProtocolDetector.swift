@@ -12,6 +12,7 @@ enum ProtocolDetector {
         /// server name that it asks for (RFC 6066).
         case tls(alpn: [String], serverName: String?)
         case http
+        /// A gateway's connection for reading chunks without TLS.
         case direct(DirectPreface)
         case garbage
     }

@@ -77,8 +77,8 @@ package final class ServerCall: Sendable {
     // MARK: Request body
 
     /// Delivers the request's body, in order, on the event loop. Call this at most once; until
-    /// then, up to one window of bytes is buffered. Report processed bytes with ``consumed(_:)``,
-    /// which lets the peer send more.
+    /// then, up to one flow-control window is buffered. Report processed bytes with
+    /// ``consumed(_:)``, which lets the peer send more.
     ///
     /// - Parameter lendsBytes: Delivers slices of the connection's receive buffer. A slice that
     ///   outlives the socket read causes a copy of that whole buffer.
@@ -132,7 +132,7 @@ package final class ServerCall: Sendable {
         try await stream.write(bytes)
     }
 
-    /// Queues raw bytes without waiting.
+    /// Queues raw bytes without waiting. `end` marks them as the last, like ``finish()``.
     /// - Returns: `false` if the queue has reached its high-water mark. The caller should then wait
     ///   for ``onWritable(_:)``.
     @discardableResult package func enqueue(_ bytes: ByteBuffer, end: Bool = false) -> Bool {

@@ -107,6 +107,7 @@ extension WireConnection {
 
     // MARK: Liveness
 
+    /// Starts the periodic ``tick(_:)``.
     private func startTicking() {
         let now = eventLoop.now
         lastReceived = now

@@ -57,6 +57,7 @@ extension WireConnection {
 
     // MARK: Client and server
 
+    /// Adds the stream to this connection, with full flow-control windows.
     private func adopt(_ stream: WireStream, id: UInt32) {
         stream.id = id
         stream.connection = self
@@ -218,6 +219,7 @@ extension WireConnection {
     /// Server: sends a handler's failure as the response, and ends the stream.
     func fail(_ stream: WireStream, _ failure: WireFailure) {
         guard streams[stream.id] === stream else { return }
+        // The response is complete, so the handler's `onCancel` closures must not run.
         writeFailure(stream.id, failure)
         finish(stream, nil)
     }

@@ -39,8 +39,11 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     let certificate: CertificateCheck
     var peer: PeerIdentity?
     var ownHello: ProtoHello?
+    /// The clusters of the two ends; `nil` for a node that was in none during the handshake. A
+    /// server fills in its own later.
     var peerCluster: ClusterID?
     var ownCluster: ClusterID?
+    /// From the peer's HELLO: see ``Incarnation``, which each restore or recovery raises.
     var peerIncarnation: UInt64 = 0
     /// Server: the connection's key in ``WireServer``, counted from 1; 0 until it is admitted.
     var admission: UInt64 = 0
@@ -64,6 +67,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     var sendWindow = 0
     var peerStreamWindow = 0
     var peerMessageBytesMax = 0
+    /// Whether a batch of socket reads is in progress, at whose end output is flushed.
     var isReading = false
     /// Whether there is output to flush.
     var isDirty = false
@@ -262,12 +266,14 @@ extension WireConnection {
         /// The node that was dialled; `nil` accepts any node at the address.
         var expected: NodeID?
         var identity: PeerIdentity
+        /// The connection's traffic class, control or bulk.
         var lane: Lane
         var cluster: ClusterID?
         var logger: Logger
         var logLimiter: LogRateLimiter
         var incarnation: UInt64 = 0
         var roundTrips = RoundTrips()
+        /// Called once HELLO is exchanged and calls may be opened.
         var onReady: @Sendable (WireConnection) -> Void
         /// Called on GOAWAY: the server is stopping, so no more calls may be opened here.
         var onDraining: @Sendable (WireConnection) -> Void

@@ -5,8 +5,8 @@ import NIOCore
 package enum WireLimits {
     static let frameHeaderBytes = 12
     /// The largest message, which must fit in one frame; larger data is streamed as a body. The
-    /// whole state of the system range must fit. Release 0.1.0 accepts 8 MiB and announces that in
-    /// its HELLO; its state has no user records.
+    /// whole state of the system range (the metadata of nodes, buckets and keys) must fit. Release
+    /// 0.1.0 accepts 8 MiB and announces that in its HELLO; its state has no user records.
     package static let messageBytesMax = 20 << 20
     /// Bytes that a REQUEST frame adds before its message.
     static let requestHeadBytes = 8
@@ -21,7 +21,8 @@ package enum WireLimits {
     /// The flow-control window of a stream, which holds one whole fetch by a gateway. Each receiver
     /// announces its own in HELLO; release 0.1.0 grants 512 KiB.
     static let streamWindowBytes = 16 * Limits.encryptedBlockBytes
-    /// The flow-control window of a connection. It has space for 63 stalled streams.
+    /// The flow-control window of a connection. It has space for 63 streams whose readers have
+    /// stopped.
     static let connectionWindowBytes = 64 << 20
     /// Concurrent calls on one connection.
     package static let streamsMax = 1024
@@ -57,7 +58,7 @@ package enum WireLimits {
     static let lookupTimeout = TimeAmount.seconds(1)
     /// Peers that are dialled by address, not by node id, and whose links are kept.
     static let addressesMax = 256
-    /// Event loops that get a connection of their own to one coordinator, for catalogue calls.
+    /// Event loops that get a connection of their own to one coordinator, for metadata calls.
     static let loopLinksMax = 8
     /// Bytes that `PortSniffer` reads at most to detect a connection's protocol.
     static let sniffBytesMax = 16 << 10
@@ -67,18 +68,22 @@ package enum WireLimits {
     static let nodeConnectionsMax = 4096
     /// Log lines per second about refused handshakes.
     static let refusalLinesPerSecondMax = 10
-    /// Concurrent connections from joining nodes. Further ones are closed immediately.
+    /// Concurrent connections from joining nodes that request a certificate (enrolment). Further
+    /// ones are closed immediately.
     static let enrolmentsMax = 64
     /// The largest message of the join protocol.
     static let enrolmentBytesMax = 16 << 10
-    /// The timeout of one join exchange, including the wait for the catalogue.
+    /// The timeout of one join exchange, including the coordinator's wait for the cluster's
+    /// metadata.
     package static let enrolmentTimeout = TimeAmount.seconds(10)
     /// Milliseconds that a certificate's renewal may be overdue before it is reported as a problem.
     static let renewalDelayMax = 3600_000 as Int64
-    /// How long the token of a direct connection is valid, and how long its confirmation may take.
+    /// How long the token of a direct connection (one for chunk reads without TLS) is valid, and
+    /// how long its confirmation may take.
     static let directTokenLifetime = TimeAmount.seconds(5)
-    /// The interval of the stall check. A direct connection is closed if a transfer is due and no
-    /// bytes have arrived since the previous check.
+    /// The interval of the stall check. A direct connection is closed if a transfer is due (the
+    /// server has confirmed that it is sending it) and no bytes have arrived since the previous
+    /// check.
     static let directStallInterval = TimeAmount.seconds(1)
     /// A direct connection is also closed if one transfer has been due for this many intervals.
     static let directChecksMax = 3

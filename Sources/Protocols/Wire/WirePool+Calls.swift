@@ -13,6 +13,7 @@ extension WirePool {
         try await call(method, .node(node), message, deadline: deadline).reply
     }
 
+    /// - Parameter tag: Lets ``cancelCalls(to:tagged:)`` cancel this call.
     package func call<Reply: SwiftProtobuf.Message>(
         _ method: Method, to node: NodeID, _ message: some SwiftProtobuf.Message,
         deadline: NIODeadline, tag: UInt32? = nil, as reply: Reply.Type = Reply.self
@@ -52,6 +53,8 @@ extension WirePool {
                 stream,
                 .unary { result in
                     switch result {
+                    // An error response identifies the peer too, because the handshake has
+                    // succeeded.
                     case .success, .failure(.remote):
                         continuation.resume(returning: stream.connection?.peer)
                     case .failure: continuation.resume(returning: nil)

@@ -7,11 +7,11 @@ import Synchronization
 
 /// The client side of the node protocol: a node's outgoing connections to all its peers. Each
 /// connection is a `PeerLink`, which dials on first use and reconnects with jittered backoff.
-/// Thread-safe.
+/// Control messages and bulk data use separate connections (lanes). Thread-safe.
 package final class WirePool: Sendable {
     package struct Configuration: Sendable {
         package var certificates: NodeCertificates
-        /// Returns this node's cluster, or `nil` before formation. Called for each handshake.
+        /// Returns this node's cluster, or `nil` while it is in none. Called for each handshake.
         package var cluster: @Sendable () -> ClusterID?
         /// Returns a node's `host:port`. Called for each dial, because a node's address can change.
         package var addressOf: @Sendable (NodeID) -> String?
@@ -43,7 +43,8 @@ package final class WirePool: Sendable {
     private struct Links {
         var control: PeerLink?
         var bulk: [PeerLink] = []
-        /// Additional control links for catalogue calls: see ``WirePool/loopLink(_:_:besides:)``.
+        /// Additional control links for catalogue (metadata) calls: see
+        /// ``WirePool/loopLink(_:_:besides:)``.
         var perLoop: [PeerLink] = []
 
         var all: [PeerLink] { bulk + (control.map { [$0] } ?? []) + perLoop }
@@ -133,6 +134,8 @@ package final class WirePool: Sendable {
     // MARK: Links
 
     /// Creates the stream for a call and picks the link that will carry it.
+    ///
+    /// - Parameter isUnary: The request has no body. The reply may still have one.
     func prepare(
         _ method: Method, _ target: PeerLink.Target, _ message: ByteBuffer, deadline: NIODeadline,
         isUnary: Bool

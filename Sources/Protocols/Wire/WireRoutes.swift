@@ -17,6 +17,7 @@ package struct WireRoutes: Sendable {
 
     private(set) var calls: MethodTable<CallRoute> = [:]
     private(set) var messages: MethodTable<MessageRoute> = [:]
+    /// Serves object lookups for a gateway in the same process, without the node protocol.
     package var localLookup: LocalLookup.Handler?
 
     package init() {}

@@ -15,6 +15,7 @@ package final class WireServer: Sendable {
         var connections: [UInt64: WireConnection] = [:]
         var admissionCount: UInt64 = 0
         var isStopping = false
+        /// The nodes that were removed from the cluster.
         var expelled: Set<NodeID> = []
         /// Shutdowns that wait for the last connection to close.
         var whenEmpty: [EventLoopPromise<Void>] = []
@@ -27,11 +28,13 @@ package final class WireServer: Sendable {
     private let state: Mutex<State>
     package let counters = WireCounters()
     package let incarnation = Incarnation()
+    /// The connections on which this node sends chunks to gateways without TLS.
     package let directSessions = DirectSessions()
     let logLimiter = LogRateLimiter()
 
-    /// - Parameter cluster: Returns this node's cluster, or `nil` before formation. Called for each
-    ///   handshake, and for calls on a connection that was opened before this node had a cluster.
+    /// - Parameter cluster: Returns this node's cluster, or `nil` while it is in none. Called for
+    ///   each handshake, and for calls on a connection that was opened before this node had a
+    ///   cluster.
     package init(
         certificates: NodeCertificates, routes: WireRoutes = WireRoutes(), logger: Logger,
         settings: WireSettings = WireSettings(),
@@ -202,7 +205,8 @@ package final class WireServer: Sendable {
         route.handler(peer, message)
     }
 
-    /// Throws unless the peer's role, membership, incarnation and cluster allow it to use `method`.
+    /// Throws unless the peer's role, membership and cluster allow it to use `method`, and it is
+    /// not a coordinator from before a restore or recovery (an earlier incarnation).
     private func check(
         _ method: Method, _ peer: PeerIdentity, isExpelled: Bool, _ connection: WireConnection
     ) throws(WireFailure) {

@@ -52,7 +52,8 @@ final class WireStream: @unchecked Sendable {
 
     // Receiving.
     var receiver: Receiver
-    /// The receiver retains no DATA payload, so none is copied for it. Set before opening.
+    /// Whether the receiver gets slices of the connection's receive buffer instead of copies, which
+    /// it should not retain. Set before opening.
     var lendsBytes = false
     /// Events that arrived before a receiver was attached.
     var bufferedEvents = Deque<StreamEvent>()

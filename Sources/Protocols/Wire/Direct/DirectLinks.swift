@@ -5,13 +5,14 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// A gateway's direct connections, one for each storage node. With `DIRECT_READS`, they carry
-/// chunks, which are already encrypted, without TLS. A read never waits for one: until it is
-/// established, and for a while after a failure, chunks arrive over TLS. Thread-safe.
+/// A gateway's direct connections, one for each storage node. If the setting `DIRECT_READS` is on,
+/// they carry chunks, which are already encrypted, without TLS. A read never waits for one: until
+/// it is established, and for a while after a failure, chunks arrive over TLS. Thread-safe.
 package final class DirectLinks: Sendable {
     private enum Link {
         case connecting
         case open(DirectReceiver)
+        /// No connection is attempted before this time.
         case waiting(until: NIODeadline)
     }
 
@@ -106,6 +107,8 @@ package final class DirectLinks: Sendable {
             metadata: ["node": "\(node)", "reason": "\(reason)"])
     }
 
+    /// Records when a connection to the node may next be attempted. Does not block, and starts no
+    /// timer: the first read after that time makes the attempt.
     private func wait(for node: NodeID, _ pool: WirePool) {
         let until = pool.now + WireLimits.directRetryDelay
         state.withLock { $0.links[node] = .waiting(until: until) }

@@ -6,9 +6,9 @@ import NIOCore
 ///
 /// | bytes | field |                                             |
 /// |------:|-------|---------------------------------------------|
-/// |     4 | mark  | `dstd`                                      |
+/// |     4 | magic | `dstd`                                      |
 /// |    16 | node  | which of the nodes behind the port is meant |
-/// |    32 | token | from `chunk.direct`                         |
+/// |    32 | token | one-time, from the TLS call `chunk.direct`  |
 ///
 /// The server then sends frames: a transfer's number (8 bytes) and length (4), little-endian, and
 /// that many bytes. The first frame is empty, and confirms the token.

@@ -29,12 +29,14 @@ package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
     private struct State {
         var transfers: [UInt64: Transfer] = [:]
         var lastNumber: UInt64 = 0
+        /// Whether the server has accepted the connection's one-time token, by sending a frame.
         var isConfirmed = false
         var isClosed = false
         /// Whether a stall check is scheduled.
         var isWatched = false
     }
 
+    /// Identifies this connection in the read requests that are sent over TLS.
     package let session: UInt64
     let channel: any Channel
     private let state = Mutex(State())
@@ -65,7 +67,8 @@ package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
         }
     }
 
-    /// Records that the server is sending this transfer. The connection is closed if it stalls.
+    /// Records that the server is sending this transfer, which is then *due*. The connection is
+    /// closed if it stalls.
     package func noteDue(_ number: UInt64) {
         let startsWatch = state.withLock { state in
             guard state.transfers[number] != nil else { return false }

@@ -38,6 +38,7 @@ package final class DirectSessions: Sendable {
     }
 
     /// - Returns: `nil` unless the session belongs to the caller and its send queue is not full.
+    ///   The bytes must then be sent over TLS.
     package func sender(for call: ServerCall, session: UInt64) -> DirectSender? {
         let sender = state.withLock { $0.senders[call.peer.node] }
         return sender?.session == session && sender?.isWritable == true ? sender : nil
@@ -88,6 +89,7 @@ package final class DirectSender: Sendable {
     /// - Parameters:
     ///   - range: Should be in the page cache, because the event loop reads it.
     ///   - owner: Keeps the descriptor open. It is retained until the bytes are sent.
+    ///   - transfer: The number by which the gateway matches the bytes to its read.
     package func send(
         _ range: Range<Int>, of descriptor: Int32, owner: any AnyObject & Sendable,
         transfer: UInt64

@@ -34,7 +34,7 @@ package struct EnrolmentKey: Sendable {
 }
 
 /// The identity and public key for which a joining node requests a certificate. Creating one runs
-/// the checks that a coordinator can make without the catalogue.
+/// the checks that a coordinator can make without the catalogue (the cluster's metadata).
 package struct EnrolmentClaim: Sendable {
     package let identity: PeerIdentity
     let publicKey: Certificate.PublicKey
@@ -89,6 +89,9 @@ extension NodeCertificates {
 
     /// Issues the claimed certificate and builds the reply. The caller must have authorized the
     /// claim.
+    ///
+    /// - Parameter secretEncryptionKeys: For a gateway, the keys that encrypt the secrets of access
+    ///   keys.
     package func reply(
         to claim: EnrolmentClaim, cluster: ClusterID, secretEncryptionKeys: [[UInt8]]
     ) throws(TrustError) -> ProtoCertificateReply {

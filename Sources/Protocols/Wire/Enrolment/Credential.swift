@@ -14,7 +14,9 @@ package struct Credential: Sendable, Equatable, Codable {
     /// Certificates of the authorities to trust, the issuer first; X.509, DER.
     package var authorities: [[UInt8]]
     package var cluster: ClusterID
-    /// On gateways, the keys that encrypt the secrets of access keys.
+    /// On gateways, the keys that encrypt the secrets of access keys, the current one first.
+    /// Elsewhere they are called `secretEncryptionKeys`; this name must stay, because it is a
+    /// stored JSON field of `certificate.json`.
     package var sealKeys: [[UInt8]]
 
     package init(
@@ -36,7 +38,8 @@ struct ParsedCredential {
     /// Peers accept the certificate from `validFrom` until `expiry`.
     let validFrom: WallTime
     let expiry: WallTime
-    /// The node requests a new certificate before `useFrom` and from `renewAt` on.
+    /// The node requests a new certificate before `useFrom`, when this one seems to be issued in
+    /// the future, and from `renewAt` on.
     let useFrom: WallTime
     let renewAt: WallTime
 

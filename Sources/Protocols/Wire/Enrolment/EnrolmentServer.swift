@@ -30,6 +30,8 @@ package final class EnrolmentServer: Sendable {
     /// Sets the handler. Until then every request is refused, and the joining node retries.
     package func serve(_ handler: @escaping Handler) { state.withLock { $0.handler = handler } }
 
+    /// Installs TLS and the join protocol in the channel's pipeline.
+    ///
     /// - Throws: If there are too many connections, or this node cannot issue certificates. The
     ///   caller then closes the connection.
     func initialize(_ channel: any Channel) throws {
