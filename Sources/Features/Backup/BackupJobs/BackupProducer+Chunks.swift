@@ -22,7 +22,7 @@ extension BackupProducer: BackupChunkSource {
     /// - Throws: ``BackupError/invalid(_:)`` unless the entries are one batch of this backup.
     package func read(_ entries: [ChunkEntry], keyID: String) async throws -> [ChunkRecord] {
         let ring = context.ring
-        let objects = context.objects
+        let objects = context.objects.acting(for: Caller(client: client))
         guard let key = UInt64(keyID, radix: 16).flatMap(ring.key) else {
             throw BackupError.source("the gateway does not have the backup's key")
         }

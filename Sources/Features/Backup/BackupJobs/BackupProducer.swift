@@ -6,6 +6,7 @@ import Foundation
 import Jobs
 import Messages
 import NIOCore
+import ObjectStore
 import S3
 import Wire
 
@@ -38,6 +39,8 @@ package struct BackupProducer: BackupSource {
     }
 
     package let id: BackupID
+    /// The client whose turn chunk reads take when they wait for memory.
+    package var client: QueueClient = .background
     let record: ProtoBackupRecord
     let records: BackupRecords
     let key: BackupKey

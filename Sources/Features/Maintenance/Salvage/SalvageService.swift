@@ -26,7 +26,7 @@ package final class SalvageService: Sendable {
         return try await job.page(after: poll.received)
     }
 
-    package func start(_ request: NewSalvage) async throws -> SalvagePage {
+    package func start(_ request: NewSalvage, for client: QueueClient) async throws -> SalvagePage {
         let follower = context.follower
         guard await follower.wait(atMost: Self.holdWait, until: { $0.hold.isSet }) else {
             throw S3Error(
@@ -45,7 +45,7 @@ package final class SalvageService: Sendable {
             SalvageSummary(bucket: settings.bucket, dryRun: settings.isDryRun),
             clocks: context.clocks, cluster: { follower.state })
         let salvage = Salvage(
-            settings, objects: context.objects,
+            settings, objects: context.objects.acting(for: Caller(client: client)),
             client: RemoteSalvageClient(pool: context.pool, follower: follower), observer: job)
         current.withLock { current in
             current?.job.control.stop(because: "another salvage was started")

@@ -99,7 +99,7 @@ extension EntitySpec {
     private func checkAlone() throws(S3Error) {
         var alone = self
         var directory = IAMDirectory()
-        var now = WallTime(milliseconds: 0)
+        let now = WallTime(milliseconds: 0)
         (alone.policies, alone.groups, alone.settings.mappings) = (nil, nil, nil)
         var entity = newEntity(now: now)
         if kind == .provider, account != UserName.builtIn {

@@ -1,5 +1,6 @@
 import Core
 import Foundation
+import S3
 
 /// The files that a node reads only when it starts, with digests of what they held then.
 package struct StartupFiles: Sendable {
@@ -12,8 +13,12 @@ package struct StartupFiles: Sendable {
 
     /// A file that can no longer be read does not count: container entry points delete secrets.
     func firstChanged() async throws -> String? {
-        try await Self.thread.run {
-            digests.first { ![nil, $0.digest].contains(Self.digest(of: $0.path)) }?.path
+        do {
+            return try await Self.thread.run {
+                digests.first { ![nil, $0.digest].contains(Self.digest(of: $0.path)) }?.path
+            }
+        } catch DiskThreadError.overloaded {
+            throw S3Error(.slowDown)
         }
     }
 

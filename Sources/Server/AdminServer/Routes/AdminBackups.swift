@@ -24,7 +24,9 @@ struct AdminBackups: AdminHandlers {
         router.on(adminAPI.backups.authenticate, gated { try authenticate($0.body()) })
         router.on(adminAPI.backups.endSchedule, gated { _ in try await endSchedule() })
         router.on(adminAPI.backups.stream) { try await stream(id(in: $0.request)) }
-        router.on(adminAPI.backups.chunks) { try await chunks(of: id(in: $0.request), $0.bytes) }
+        router.on(adminAPI.backups.chunks) {
+            try await chunks(of: id(in: $0.request), $0.bytes, for: $0.caller)
+        }
         router.on(adminAPI.backups.finish) { try await finish(id(in: $0.request), $0.body()) }
         router.on(adminAPI.backups.delete) { try await delete(id(in: $0.request)) }
         router.on(adminAPI.backups.renew) {
@@ -98,14 +100,17 @@ struct AdminBackups: AdminHandlers {
         return backups.producer(id, record)
     }
 
-    private func chunks(of id: BackupID, _ body: [UInt8]) async throws -> Reply.Body {
+    private func chunks(of id: BackupID, _ body: [UInt8], for caller: AdminCaller) async throws
+        -> Reply.Body
+    {
         guard let request = ChunkRequest(body) else {
             throw S3Error(.invalidRequest, "The body must be a key ID and entries of a chunk list.")
         }
         let frames: [ByteBuffer]
         do {
-            frames = try await producer(ofRunning: id).read(request.entries, keyID: request.keyID)
-                .flatMap(\.frame)
+            var producer: BackupProducer = try await producer(ofRunning: id)
+            producer.client = caller.client
+            frames = try await producer.read(request.entries, keyID: request.keyID).flatMap(\.frame)
         } catch let error as BackupError {
             if case .invalid = error { throw S3Error(.invalidRequest, "\(error)") }
             throw S3Error(.serviceUnavailable, "\(error)")

@@ -20,7 +20,9 @@ struct AdminMigrationChecks: AdminHandlers {
         router.on(adminAPI.migrationChecks.surveyBucket, step(survey))
         router.on(adminAPI.migrationChecks.surveySpace, step(space))
         router.on(adminAPI.migrationChecks.verify, step(verifyScope))
-        router.on(adminAPI.migrationChecks.verifyBucket, step(verify))
+        router.on(adminAPI.migrationChecks.verifyBucket) { call in
+            try await step { [caller = call.caller] in try await verify($0, for: caller) }(call)
+        }
     }
 
     private func step<Request: Decodable, Response>(
@@ -150,10 +152,12 @@ struct AdminMigrationChecks: AdminHandlers {
         return scope
     }
 
-    private func verify(_ request: MigrationSliceRequest) async throws -> MigrationVerifyPage {
+    private func verify(_ request: MigrationSliceRequest, for caller: AdminCaller) async throws
+        -> MigrationVerifyPage
+    {
         let verifier = BucketVerifier(
             store: try await store(request.source), target: migration.settingsTarget,
-            objects: context.objects, access: context.access, clocks: context.clocks)
+            objects: context.objects(for: caller), access: context.access, clocks: context.clocks)
         let bucket = try await bucket(request.bucket)
         let needsRecord = request.cursor == nil && (bucket?.migration ?? .none) != .none
         return try await verifier.page(
