@@ -8,7 +8,9 @@ package enum ClusterViewLimits {
     static let watchDeadline = TimeAmount.milliseconds(2_500)
     /// After a watch that timed out, while the view is stale anyway.
     static let slowWatchDeadline = TimeAmount.seconds(10)
-    /// A view older than this is stale: gateways refuse requests, storage nodes writes.
+    /// A view that the leader has not confirmed for this long is stale: gateways refuse requests,
+    /// and storage nodes report not ready. Storage nodes accept writes until their write lease
+    /// expires, after 90% of `REPAIR_DELAY` and at most 27 s (decision 16).
     package static let staleAfterMilliseconds: UInt64 = 5_000
     /// The least time between two writes of the high-water mark.
     package static let markSaveMilliseconds: UInt64 = 1_500

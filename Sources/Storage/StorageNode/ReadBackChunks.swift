@@ -5,6 +5,8 @@ import Synchronization
 /// verified. When a move's pull is repeated, it rereads only the chunks that are not in the cache.
 ///
 /// There are two generations. The older is discarded when the younger is full or has expired.
+/// Expiry is checked only during a call, so an entry can be in the younger for almost twice
+/// ``StorageNodeLimits/readBackMilliseconds``, and then in the older for that time once more.
 /// Forgetting an entry is safe and only costs a read.
 final class ReadBackChunks: Sendable {
     private struct State {
@@ -35,8 +37,8 @@ final class ReadBackChunks: Sendable {
         }
     }
 
-    /// - Returns: Whether the chunk was verified within about twice
-    ///   ``StorageNodeLimits/readBackMilliseconds``.
+    /// - Returns: `true` only if the chunk was written or verified less than 15 minutes ago (three
+    ///   times ``StorageNodeLimits/readBackMilliseconds``).
     func contains(_ chunk: ChunkID) -> Bool {
         state.withLock { state in
             rotateIfDue(&state)
