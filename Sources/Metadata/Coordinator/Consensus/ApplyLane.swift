@@ -58,6 +58,8 @@ final class ApplyLane: Sendable {
     private let inbox: HostInbox
     private let observer: any ConsensusObserver
     private let state: Mutex<State>
+    /// Runs a large store's checkpoints on another thread; `nil` for the system range, and for a
+    /// store without a file.
     private let checkpointer: Checkpointer?
     /// The term and membership recorded in the store, or about to be with the current batch.
     private let note: Mutex<StoreNote>
@@ -146,6 +148,8 @@ final class ApplyLane: Sendable {
     // MARK: On the apply thread
 
     /// Replaces the content of a suspended store. Entries that the snapshot has will be skipped.
+    ///
+    /// - Parameter discarded: The path at which to keep the old file; `nil` deletes it.
     func replace(with snapshot: ReceivedSnapshot, keepingOldAt discarded: String?) throws {
         let index = snapshot.mark.position.index.rawValue
         guard health.isSuspended else { throw ReplacementError.notQuarantined }
@@ -161,6 +165,7 @@ final class ApplyLane: Sendable {
         updateHealth { $0 = ReplicaHealth() }
         inbox.post(.applied(range, .healthChanged))
         observer.applied(range, index: store.appliedIndex)
+        // An empty job makes the thread run the jobs that were queued during the suspension.
         submit(.apply([]))
     }
 
@@ -334,7 +339,8 @@ final class ApplyLane: Sendable {
         observer.applied(range, index: index)
     }
 
-    /// Checks that the installed content matches the snapshot's header, and adopts its note.
+    /// Checks that the installed content matches the snapshot's header, and adopts its term and
+    /// membership.
     private func adopt(
         _ found: CatalogueSnapshot, of snapshot: ReceivedSnapshot
     ) throws(CatalogueError) {

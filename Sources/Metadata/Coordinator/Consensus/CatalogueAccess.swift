@@ -8,8 +8,9 @@ import Wire
 /// protocol. The check runs before a command enters the log, so it cannot affect how it is applied.
 ///
 /// An empty list of senders means that no peer may send the request: a coordinator proposes its own
-/// work directly to the groups that it leads. Storage nodes are in no list, because they use only
-/// heartbeats, the watch and the sweep.
+/// work directly to the groups that it leads. Storage nodes are in no list, because they have
+/// separate RPCs: for heartbeats, for following the system range (the *watch*), and for finding
+/// their unreferenced chunks (the *sweep*).
 enum CatalogueAccess {
     static func check(_ request: ProtoProposeRequest, from role: NodeRole) throws(WireFailure) {
         let senders =
@@ -46,9 +47,11 @@ enum CatalogueAccess {
             .setPublicAccessBlocked, .setDefaultOwnership, .raiseReplication:
             [.gateway]
         case .changeRestore: [.gateway]
-        // Only the leader applies ERASURE_CODING.
+        // The initial profile comes from the setting `ERASURE_CODING`, and only the leader proposes
+        // it. Later changes come through a gateway.
         case .setErasureCoding(let command): command.isInitial ? [] : [.gateway]
-        // Only the leader releases a pin, because of its expiry or for space.
+        // A pin keeps garbage collection from deleting a backup's chunks. Only the leader releases
+        // one early, when it has expired or the storage nodes are nearly full.
         case .changeBackup(let command):
             if case .releasePin = command.change { [] } else { [.gateway] }
         case .putMigration, .acquireMigration, .recordMigration, .markMigrationBucket: [.gateway]
@@ -56,7 +59,7 @@ enum CatalogueAccess {
         case .controlConversion, .changeIam, .setAccountLimits: [.gateway]
         // The leader of a range finishes a bucket deletion that a gateway began.
         case .deleteBucket, .requestCensus: [.gateway, .coordinator]
-        // Drain, undrain and remove, for the admin API. Only the leader marks a node lost.
+        // Drain, undrain and remove a node, for the admin API. Only the leader marks a node lost.
         case .setMembership(let change):
             [.draining, .member, .left].contains(change.membership) ? [.gateway] : []
         case .initialize, .putNode, .changePartitions, .raiseFeatureVersion, .beginTimeline,
@@ -75,7 +78,8 @@ enum CatalogueAccess {
             .endImport, .importVersion, .adoptVersions, .storeReplica:
             [.gateway]
         case .setConsumers, .putWatch, .setQueueLimit, .ackChanges, .controlConsumer: [.gateway]
-        // The system leader raises the data ranges before its own.
+        // In an upgrade, the system range's leader raises the feature version of every data range,
+        // including those that other coordinators lead, and then that of the system range.
         case .raiseFeatureVersion: [.coordinator]
         case .restoreBucket: [.gateway]
         case .garbageDone, .garbagePartsDone, .repairDone, .raiseSweepFence, .unpinGarbage,

@@ -2,7 +2,7 @@ import NIOCore
 import Synchronization
 
 /// The long polls that wait for one range's change log (its queues of undelivered object changes)
-/// to grow. ``ApplyLane`` wakes them when the store's change revision moves.
+/// to grow. The group's apply thread (``ApplyLane``) wakes them when that log's revision changes.
 final class ChangeWaiters: Sendable {
     private struct Waiter {
         let timer: Scheduled<Void>

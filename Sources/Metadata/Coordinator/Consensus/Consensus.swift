@@ -53,6 +53,7 @@ package enum ConsensusOutcome: Equatable, Sendable {
     case uncertain
     /// Nothing was done; shed the request.
     case overloaded
+    /// This node does not run the range's group.
     case noSuchRange
     /// Nothing was done: the only voter's replica is damaged.
     case damaged
@@ -61,6 +62,8 @@ package enum ConsensusOutcome: Equatable, Sendable {
 /// One Raft group's position and membership, as this node sees them.
 package struct ConsensusState: Equatable, Sendable {
     package var leader: NodeID?
+    /// Also requires that an entry of this node's own term is applied, and that its replica is
+    /// usable.
     package var isLeader: Bool
     package var term: UInt64
     package var commitIndex: UInt64

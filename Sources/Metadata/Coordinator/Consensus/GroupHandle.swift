@@ -5,9 +5,10 @@ import Synchronization
 /// The thread-safe part of one Raft group. The rest is in ``GroupRunner``, which is confined to the
 /// host's event loop and publishes its state here.
 final class GroupHandle: Sendable {
-    /// The group's state at the end of the loop's last turn.
+    /// The group's state after the event loop last processed it.
     struct Published: Hashable, Sendable {
-        /// This node leads, has applied an entry of its own term, and its replica is not suspended.
+        /// This node leads, has applied an entry of its own term, and its replica is not
+        /// *suspended*, that is, taken out of use because it is damaged or waits to be rebuilt.
         var isServing = false
         var term: UInt64 = 0
         var leader: NodeID?
@@ -17,10 +18,12 @@ final class GroupHandle: Sendable {
     }
 
     let range: RangeID
+    /// The group's store, with the job queue and the dedicated thread that apply entries to it.
     let lane: ApplyLane
     let fence = ReadFence()
     /// The last index of the log. On a leader it is at least every index that was ever committed.
     let lastIndex = Atomic<UInt64>(0)
+    /// For metrics.
     let progress = Mutex(RaftGroupMetrics.Progress())
     private let published = Mutex(Published())
 
@@ -52,7 +55,11 @@ final class ReadFence: Sendable {
         self.end.store(end?.milliseconds ?? 0, ordering: .sequentiallyConsistent)
     }
 
-    /// - Parameter now: A closure, because the clock must be read after the fence.
+    /// Whether the lease is valid.
+    ///
+    /// - Parameter now: A closure, so that the clock is read after the lease's end is loaded. A
+    ///   time read earlier would be stale if the thread paused in between, and an expired lease
+    ///   could pass for a valid one.
     func isOpen(_ now: () -> MonotonicTime) -> Bool {
         let end = end.load(ordering: .sequentiallyConsistent)
         return end > 0 && now().milliseconds < end

@@ -9,6 +9,7 @@ struct OpenedGroup: Sendable {
     let range: RangeID
     let store: any CatalogueStore
     let recovery: RaftRecovery
+    /// The term and membership at `applied`.
     let note: StoreNote
     let applied: LogPosition
     let health: ReplicaHealth
@@ -28,7 +29,8 @@ struct OpenedGroup: Sendable {
 ///
 /// A sole voter first tries to rebuild the file from its log. Otherwise the replica starts
 /// *suspended*: the node votes and stores entries, but applies none until another replica replaces
-/// the file. A replica is *quarantined* once a comparison has ordered that rebuild.
+/// the file. A replica is *quarantined* once the background comparison of replicas has ordered that
+/// rebuild.
 struct GroupOpener: Sendable {
     private let group: RaftHost.Configuration.Group
     private let files: QuarantineFiles
@@ -60,6 +62,8 @@ struct GroupOpener: Sendable {
         return store
     }
 
+    /// Reconciles the store with the log, or handles the failure to open it.
+    ///
     /// - Parameter opened: The result of ``open()``.
     func recover(
         _ opened: Result<any CatalogueStore, any Error>
@@ -93,6 +97,9 @@ struct GroupOpener: Sendable {
     }
 
     /// Starts a group whose store is damaged.
+    ///
+    /// - Parameter reopen: With `.none`, returns a store that leaves the file untouched and fails
+    ///   every call until it is replaced. With `.unchecked`, opens the file despite its damage.
     private func start(
         after damage: any Error, _ reopen: (StoreOpening) throws -> SQLiteStore
     ) throws -> OpenedGroup {
@@ -104,6 +111,7 @@ struct GroupOpener: Sendable {
                 metadata: metadata)
             return try running(group.open())
         }
+        // Nothing can be served without the system range, and no other replica can replace it.
         if isOnlyVoter, range == .system, membership.learners.isEmpty { throw damage }
         logger.error("the local catalogue replica is damaged: check the disk", metadata: metadata)
         // A sole voter of a data range serves its intact pages if checksums identify them. Errors

@@ -12,6 +12,7 @@ package enum RaftHostError: Error, Equatable, Sendable, CustomStringConvertible 
     case damaged(RangeID, String)
     case log(RaftLogError)
     case catalogue(RangeID, CatalogueError)
+    /// The data directory cannot be prepared or written.
     case directory(String)
     /// The log lacks entries that this node has acknowledged, and so perhaps votes too. The remedy
     /// is that of ``logLost(_:)``.
@@ -68,14 +69,15 @@ struct GroupRecovery {
 
     /// Adds the group to the log if it is new; that becomes durable with the log's next sync.
     ///
-    /// - Parameter first: The group's initial membership if this node is one of its founders,
-    ///   otherwise ``Membership/none``.
+    /// - Parameter first: The group's initial membership if this node is one of those that formed
+    ///   the cluster, otherwise ``Membership/none``.
     init(
         range: RangeID, first: Membership, store: any CatalogueStore, log: RaftLog
     ) throws(RaftHostError) {
         self.store = store
         let index = LogIndex(rawValue: store.appliedIndex)
         if log.group(range) == nil {
+            // A store with applied entries shows that the group is not new.
             guard index == .zero else { throw .logLost(range) }
             do throws(RaftLogError) {
                 try log.reset(range, to: SnapshotMark(position: .zero, membership: first))
@@ -108,8 +110,8 @@ struct GroupRecovery {
         } catch { throw .log(error) }
     }
 
-    /// For a replica that waits to be rebuilt. The store's content is ignored, and the group starts
-    /// at the log's mark.
+    /// For a replica that is damaged or waits to be rebuilt. The store's content is ignored, and
+    /// the group starts at the log's mark.
     init(
         quarantined store: any CatalogueStore, range: RangeID, log: RaftLog
     ) throws(RaftHostError) {
@@ -126,6 +128,7 @@ struct GroupRecovery {
         } catch { throw .log(error) }
     }
 
+    /// - Returns: `nil` if the store has applied nothing.
     private static func note(
         of store: any CatalogueStore, range: RangeID
     ) throws(RaftHostError) -> StoreNote? {

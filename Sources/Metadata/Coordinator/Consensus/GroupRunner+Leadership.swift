@@ -17,8 +17,9 @@ package enum HandOverReason: Sendable {
     case departure(staying: Set<NodeID>)
 }
 
-/// Leadership transfers (Raft thesis §3.10): on shutdown, away from a damaged, slow or stalled
-/// node, and to spread the ranges' leaders over the coordinators.
+/// Leadership transfers (Raft thesis §3.10): on shutdown, to spread the ranges' leaders over the
+/// coordinators, and away from a node that is damaged, slow or *stalled* (one of its threads or
+/// services makes no progress).
 extension GroupRunner {
     /// The voters that could lead at once: responsive, and close to the end of the leader's log.
     private func successors(now: MonotonicTime) -> [RaftStatus.Peer] {
@@ -114,8 +115,8 @@ extension GroupRunner {
         !hasSnapshotInProgress(now: now) && transferAway(now: now)
     }
 
-    /// Adopts the apply lane's suspension state. A node must not lead while its state machine is
-    /// suspended, that is, damaged or waiting to be rebuilt.
+    /// Takes over from the ``ApplyLane`` whether the state machine is *suspended*, that is, out of
+    /// use because it is damaged or waits to be rebuilt. A node must not lead meanwhile.
     ///
     /// - Parameter successors: Where leadership may be transferred; `nil`: to any voter.
     func updateSuspension(successors: Set<NodeID>? = nil, now: MonotonicTime) {
@@ -154,8 +155,9 @@ extension GroupRunner {
         }
     }
 
-    /// The damage that has suspended the state machine, if no rebuild has been ordered in time.
-    /// The log grows meanwhile, unless this is the only voter.
+    /// The damage that has suspended the state machine, if no comparison of the replicas has
+    /// ordered a rebuild in time; the caller then stops the process. The log grows meanwhile,
+    /// unless this is the only voter.
     func unrepairedDamage(now: MonotonicTime) -> String? {
         guard let suspendedAt, node.membership.voters != [node.id],
             now.milliseconds >= suspendedAt.milliseconds + RaftHostLimits.verdictWaitMilliseconds
@@ -164,6 +166,7 @@ extension GroupRunner {
         return health.isQuarantined ? nil : health.damage
     }
 
+    /// - Returns: Whether the transfer has begun.
     func transfer(to peer: NodeID, now: MonotonicTime) -> Bool {
         isDirty = true
         do {

@@ -23,10 +23,13 @@ struct CheckpointState: Hashable {
 /// checkpoints and log compaction.
 ///
 /// All groups share one segmented log. `isPinning` means that this group's entries keep the oldest
-/// segment from being deleted, so the group should compact as far as it can.
+/// segment from being deleted, so the group should compact as far as it can. A *mark* is a log
+/// position with the membership at that position. A follower's *snapshot floor* is the index after
+/// which the log keeps entries for it to catch up from a snapshot.
 extension GroupRunner {
     // MARK: Log
 
+    /// Handles a durable write: sends the votes and acknowledgements that had to wait for it.
     func persisted(
         _ acknowledgement: LogLane.Acknowledgement, now: MonotonicTime,
         _ effects: inout HostEffects

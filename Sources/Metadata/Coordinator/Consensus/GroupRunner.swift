@@ -9,6 +9,8 @@ import RaftLog
 final class GroupRunner {
     let range: RangeID
     let handle: GroupHandle
+    /// When to checkpoint, that is, to make the state machine durable so that the log can be
+    /// truncated.
     let policy: RaftHost.Configuration.Checkpoints
     var node: RaftNode
 
@@ -34,6 +36,7 @@ final class GroupRunner {
     var checkpoint: CheckpointState
     /// Fully received snapshots that were offered to the core in this turn.
     var received: [ReceivedSnapshot] = []
+    /// The snapshot that the core has accepted, until both the store and the log are reset to it.
     var installing: ReceivedSnapshot?
     /// For each follower that is being sent a snapshot or catching up from one, the index after
     /// which the log must keep its entries.
@@ -45,12 +48,13 @@ final class GroupRunner {
     var balance: BalanceState
     /// When leadership was last transferred because of local damage or a slow disk.
     var transferredAwayAt: MonotonicTime?
-    /// When the state machine was suspended (it neither applies nor serves); `nil` while it runs.
+    /// When the state machine was suspended, because it is damaged or waits to be rebuilt: it
+    /// neither applies nor serves. `nil` while it runs.
     var suspendedAt: MonotonicTime?
     var isDamageLogged = false
     /// The commit index at the previous tick.
     var previousTickCommit = LogIndex.zero
-    /// Set while a component that the group needs has stalled.
+    /// Set while a thread or service that the group needs makes no progress (``StallMonitor``).
     var stalled: StalledMember?
 
     struct Pending {
@@ -140,6 +144,8 @@ final class GroupRunner {
     private func apply(_ entries: [RaftEntry], _ effects: inout HostEffects) {
         let items = entries.map { entry in
             let pending = pending.removeValue(forKey: entry.index)
+            // Another term means that a later leader replaced the proposal, which will never
+            // commit.
             let isOurs = pending?.term == entry.term || Mutation.isOn(.ackByIndex)
             if let pending, !isOurs { pending.done(.notLeader(node.leader)) }
             guard let pending, isOurs else { return ApplyLane.Item(entry: entry, done: nil) }
@@ -151,7 +157,8 @@ final class GroupRunner {
         backlog.add(items)
     }
 
-    /// Only a follower of a data range that is being written to lets committed entries collect.
+    /// Whether committed entries may wait to be applied in a larger batch. Only on a follower of a
+    /// data range, and only while uncommitted entries follow them.
     private var mayKeepBacklog: Bool {
         guard range != .system, !backlog.isDue else { return false }
         return withNode { !$0.isLeader && $0.commitIndex < $0.lastPosition.index }
@@ -165,6 +172,7 @@ final class GroupRunner {
     private func publish(now: MonotonicTime, _ effects: inout HostEffects) {
         let (term, isLeader, voters) = withNode { ($0.term, $0.isLeader, $0.membership.voters) }
         handle.lastIndex.store(withNode { $0.lastPosition.index.rawValue }, ordering: .releasing)
+        // Until an entry of this term is applied, the store may lack writes of earlier leaders.
         let isCurrent = applied.term == term
         let isServing = isLeader && isCurrent && suspendedAt == nil
         let isOpen = isServing && !isHandingOver

@@ -1,7 +1,7 @@
 import Core
 import Foundation
 
-/// A marker file beside `formation.json` which records that this node's Raft groups have started.
+/// A marker file in the data directory which records that this node's Raft groups have started.
 /// Without it, a node that lost both its log and its catalogue would look new: it would vote a
 /// second time in old terms, and lack entries that it has acknowledged.
 ///

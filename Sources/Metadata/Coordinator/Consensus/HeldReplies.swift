@@ -5,8 +5,8 @@ import Raft
 /// coordinators then exchange one message each way per interval, for all ranges. ``HostLoop``
 /// passes all outgoing messages through it.
 ///
-/// Raft tolerates any delay. This one shortens a lease by at most one heartbeat interval, and does
-/// not affect when a follower campaigns.
+/// Raft tolerates any delay. This one shortens the leader's read lease by at most one heartbeat
+/// interval, and does not affect when a follower campaigns.
 struct HeldReplies {
     /// A coordinator is idle after this long without a write to the log.
     static let idleAfterMilliseconds: UInt64 = 5_000
@@ -17,7 +17,7 @@ struct HeldReplies {
 
     /// - Parameters:
     ///   - mayHold: Whether the coordinator is idle and leads a range.
-    ///   - isTick: `true` releases all held replies.
+    ///   - isTick: Whether the loop's timer caused this call, which releases all held replies.
     /// - Returns: The messages to send now.
     mutating func pass(_ messages: [NodeID: [RangeMessage]], mayHold: Bool, isTick: Bool)
         -> [NodeID: [RangeMessage]]

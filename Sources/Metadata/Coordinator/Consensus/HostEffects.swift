@@ -8,10 +8,12 @@ struct HostEffects {
     /// By receiver, in order.
     var messages: [NodeID: [RangeMessage]] = [:]
     var snapshots: [SnapshotJob] = []
+    /// The groups that this node has begun or ceased to lead.
     var leaderships: [(range: RangeID, isLeader: Bool, term: UInt64)] = []
     /// Responses that are ready to deliver.
     var responses: [(done: ConsensusCompletion, outcome: ConsensusOutcome)] = []
-    /// Queries whose read index has been applied, ready for a reader thread.
+    /// Queries that may run on a reader thread, because the store has applied their read index (the
+    /// commit index that a linearizable read must see).
     var reads: [(request: HostRequest, handle: GroupHandle)] = []
     /// Received snapshot files that the Raft core did not accept, to be deleted.
     var filesToDelete: [String] = []
@@ -38,7 +40,7 @@ struct HostEffects {
     }
 }
 
-/// A snapshot to send.
+/// A request to send a snapshot of `range` to `node`.
 struct SnapshotJob: Hashable, Sendable {
     var range: RangeID
     var node: NodeID

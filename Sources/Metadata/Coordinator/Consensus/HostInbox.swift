@@ -12,6 +12,7 @@ struct HostRequest: Sendable {
     var range: RangeID
     var bytes: [UInt8]
     var deadline: NIODeadline
+    /// When the request arrived, for latency metrics.
     var begun: NIODeadline
     var done: ConsensusCompletion
 }
@@ -24,6 +25,7 @@ enum HostEvent: Sendable {
     case log(LogLane.Report)
     case applied(RangeID, ApplyLane.Report)
     case snapshotReceived(ReceivedSnapshot)
+    /// A transfer has ended. `mark` is `nil` if no snapshot was created.
     case snapshotSent(RangeID, to: NodeID, mark: SnapshotMark?, isDelivered: Bool)
     /// Runs the closure on the loop. If the host ends first, the request is refused instead.
     case control(HostRequest, @Sendable (HostLoop) -> Void)
@@ -38,6 +40,7 @@ struct ReceivedSnapshot: Hashable, Sendable {
     var range: RangeID
     var from: NodeID
     var term: Term
+    /// The log position and membership at which the snapshot was taken.
     var mark: SnapshotMark
     var path: String
 }
@@ -98,7 +101,8 @@ final class HostInbox: Sendable {
         if isFirst { wakeUp() }
     }
 
-    /// Reports a replica's read error to the loop, since another member can serve the data.
+    /// Tells the loop of an error that casts doubt on the local replica, so that another member can
+    /// take over. Other errors are ignored.
     func report(_ error: CatalogueError, of range: RangeID) {
         switch error {
         // SQLite found corruption, or the disk failed to read a page.

@@ -28,6 +28,7 @@ final class HostLoop {
     private let observer: any ConsensusObserver
     private let logger: Logger
     private let snapshots: AsyncStream<SnapshotJob>.Continuation
+    /// Makes ``RaftHost/run()`` throw, which stops the process.
     private let fail: @Sendable (RaftHostError) -> Void
     private let counters: HostCounters
     private(set) var groups: [GroupRunner]
@@ -54,6 +55,7 @@ final class HostLoop {
     private var fullDiskWait = FullDiskWait()
     private var slowLog = SlowLog()
     private var balancingResumesAt: UInt64 = 0
+    /// When the groups last submitted a request to the log.
     private var writtenAt: MonotonicTime
     private var heldReplies = HeldReplies()
 
@@ -305,6 +307,7 @@ final class HostLoop {
             guard let group = group(request.range) else {
                 return effects.respond(request, .noSuchRange)
             }
+            // An expired proposal has not entered the log, so the outcome is a definite refusal.
             guard request.deadline > eventLoop.now else {
                 return effects.respond(request, .overloaded)
             }
@@ -381,16 +384,19 @@ final class HostLoop {
         for supply in report.supplies { group(supply.range)?.supply(supply, now: now) }
     }
 
-    /// Handles a failed read of the local replica. The next comparison with the other replicas
-    /// decides whether it is rebuilt.
+    /// Handles a failed read of the local replica. Replicas are compared in the background, and the
+    /// next comparison decides whether this one is rebuilt.
     private func receive(_ error: CatalogueError, of range: RangeID, now: MonotonicTime) {
         guard let group = group(range) else { return }
         let membership = group.node.membership
         let isOnlyVoter = membership.voters == [group.node.id]
+        // Nothing can be served without the system range, and it has no other replica. A restart
+        // tries to restore the file (see `GroupOpener`).
         if error.isDamage, range == .system, isOnlyVoter, membership.learners.isEmpty {
             return stop(.catalogue(range, error))
         }
-        // Without page checksums, a sole voter cannot tell which other reads are correct.
+        // Without page checksums, a sole voter cannot tell which other reads are correct, so its
+        // replica is suspended: it neither applies entries nor serves queries.
         group.handle.lane.updateHealth {
             $0.record(error, suspends: isOnlyVoter && !group.handle.store.hasChecksums)
         }
@@ -446,8 +452,8 @@ final class HostLoop {
         perform(effects)
     }
 
-    /// The groups' turns have already closed their read fences where needed, so messages that let
-    /// another node lead can be sent.
+    /// The groups' turns have already ended their lease reads where needed (``ReadFence``), so
+    /// messages that let another node lead can be sent.
     private func perform(_ effects: HostEffects) {
         if !effects.log.isEmpty { log.submit(effects.log) }
         for (node, messages) in effects.messages { transport.sendInBatches(messages, to: node) }
@@ -469,6 +475,7 @@ final class HostLoop {
         }
         for job in effects.snapshots {
             if case .enqueued = snapshots.yield(job) { continue }
+            // The queue is full. Report a failed transfer, so that the Raft core tries again.
             inbox.post(
                 .snapshotSent(job.range, to: job.node, mark: nil, isDelivered: false))
         }

@@ -4,14 +4,14 @@ import Raft
 import RaftLog
 import Synchronization
 
-/// The Raft log that all groups share, with its request queue and its thread. The thread takes all
-/// queued requests, appends them, syncs once and reports to the ``HostLoop``, which keeps running
-/// meanwhile.
+/// The Raft log that all groups share, with its request queue and its thread (together, a *lane*).
+/// The thread takes all queued requests, appends them, syncs once and reports to the ``HostLoop``,
+/// which keeps running meanwhile.
 final class LogLane: Sendable {
     enum Request: Sendable {
         /// The ``Acknowledgement`` is reported once this write and all earlier ones are durable.
         case write(GroupWrite, Acknowledgement)
-        /// Drops the group's entries up to the mark, which a checkpoint has made durable.
+        /// Drops the group's entries up to this position, which a checkpoint has made durable.
         case truncate(RangeID, SnapshotMark)
         /// Rewrites the group's remaining entries at the end of the log, to free older segments.
         case renew(RangeID)
@@ -94,6 +94,7 @@ final class LogLane: Sendable {
         thread.stop()
     }
 
+    /// - Returns: Whether the caller must start a run on the thread.
     private static func schedule(_ state: inout State) -> Bool {
         guard !state.isScheduled, !state.isEnded else { return false }
         state.isScheduled = true
@@ -196,6 +197,7 @@ final class LogLane: Sendable {
         for case .truncate(let range, let mark) in requests { try log.truncate(range, to: mark) }
         var resets: [RangeID] = []
         for case .reset(let range, let mark) in requests {
+            // The group's queued entries are dropped, but its latest term and vote must be kept.
             var state: HardState?
             for case .write(let write, _) in requests where write.range == range {
                 state = write.hardState ?? state

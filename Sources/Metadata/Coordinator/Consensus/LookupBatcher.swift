@@ -1,9 +1,9 @@
 import NIOCore
 import Synchronization
 
-/// Collects the object look-ups that an event loop reads in one turn and runs them as one job, so
-/// that they share one wake-up of a reader thread, one read transaction, one wake-up of the loop
-/// and one write to each socket. No look-up waits for others to arrive.
+/// Collects the object look-ups that an event loop receives in one iteration and runs them as one
+/// job, so that they share one wake-up of a reader thread, one read transaction, one wake-up of the
+/// loop and one write to each socket. No look-up waits for others to arrive.
 final class LookupBatcher<Query: Sendable>: Sendable {
     /// Queues a job on a reader thread; `false` if it is refused.
     typealias Offer = @Sendable (@escaping @Sendable () -> Void) -> Bool
@@ -16,7 +16,7 @@ final class LookupBatcher<Query: Sendable>: Sendable {
     private struct State {
         /// At most one batch for each event loop.
         var collected: [(loop: any EventLoop, batch: [Lookup])] = []
-        /// Collected, queued or running.
+        /// The look-ups that are collected, queued or running.
         var count = 0
     }
 
@@ -49,6 +49,7 @@ final class LookupBatcher<Query: Sendable>: Sendable {
         if position == RaftHostLimits.lookupsPerBatchMax {
             submit(from: loop)
         } else if position == 1 {
+            // Runs after the loop has handled its current I/O, which may add to the batch.
             loop.execute { self.submit(from: loop) }
         }
     }

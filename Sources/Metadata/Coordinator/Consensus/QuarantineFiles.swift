@@ -20,7 +20,8 @@ struct QuarantineFiles: Sendable {
 
     var discardedPath: String { Self.folder(in: directory) + "/\(range).discarded" }
 
-    /// Includes the node's id, because `dstnode recover` gives the directory a new identity.
+    /// Includes the node's id, so that the marker no longer applies once `dstnode recover` has
+    /// given the directory a new identity.
     private var markerPath: String { Self.folder(in: directory) + "/\(range).rebuild-\(me.hex)" }
 
     var hasMarker: Bool { FileManager.default.fileExists(atPath: markerPath) }

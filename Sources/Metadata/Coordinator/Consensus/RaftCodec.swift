@@ -286,6 +286,7 @@ struct StoreNote: Hashable, Sendable {
         self.init(term: term, membership: membership)
     }
 
+    /// The log position and membership of a store that has this note and has applied up to `index`.
     func mark(at index: UInt64) -> SnapshotMark {
         SnapshotMark(
             position: LogPosition(index: LogIndex(rawValue: index), term: term),

@@ -27,8 +27,8 @@ extension RaftHost {
         lowSpaceNodes.withLock { $0 = freeBytes }
     }
 
-    /// The free bytes of coordinators below their reserve. Heartbeats take a second to report
-    /// that, so a sole voter also uses its own measurement.
+    /// The free bytes of each coordinator that is below its reserve. Heartbeats take a second to
+    /// report that, so a sole voter also uses its own measurement.
     private func lowSpaceDisks(of voters: [NodeID]) -> [NodeID: UInt64] {
         if voters.count == 1, let diskSpace, diskSpace.isBelowReserve {
             return [me: UInt64(diskSpace.freeBytes)]

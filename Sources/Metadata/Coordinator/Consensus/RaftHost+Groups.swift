@@ -9,10 +9,10 @@ extension RaftHost.Configuration {
     ///
     /// - Parameters:
     ///   - directory: Must exist. The stores go in its subdirectory `catalogue/`.
-    ///   - proposal: The founders and settings with which the cluster was formed.
+    ///   - proposal: The coordinators (*founders*) and settings with which the cluster was formed.
     ///   - seed: Randomizes the election timeouts.
-    ///   - supportedVersions: The feature versions that this binary supports. Simulations pass those of other
-    ///     releases.
+    ///   - supportedVersions: The feature versions that this binary supports. Simulations pass
+    ///     those of other releases.
     ///   - budget: Size limits to suit the disk; `nil` assumes a large one.
     ///   - isAllInOne: Whether the other roles share the disk and the process.
     /// - Throws: If the subdirectory cannot be created.

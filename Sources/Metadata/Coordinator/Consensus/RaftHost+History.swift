@@ -7,17 +7,21 @@ import Raft
 /// Compares a coordinator's Raft logs with the positions that other nodes have seen. A log that
 /// lacks such a position is behind, or was rolled back by a restore from an older copy.
 package protocol LogHistory: Sendable {
-    /// Returns each group's applied position, and the ranges whose logs lack their entry in
-    /// `positions`.
+    /// Returns each group's applied position, and the ranges whose logs do not contain the position
+    /// that `positions` gives for them.
     ///
     /// - Returns: `nil` once the groups have stopped.
     func survey(_ positions: [ProtoRangePosition]) async -> LogSurvey?
 
-    /// The refusal for a caller that has seen a later index than this node's log holds, or
-    /// `damaged` if the sole voter's replica is suspended; `nil` if the request may proceed.
+    /// Checks a request from a caller that has seen the range's entry `seenIndex`.
+    ///
+    /// - Returns: `notLeader` if this node's log ends before that entry; `damaged` if this node is
+    ///   the sole voter and its replica is suspended (out of use until rebuilt); `nil` if the
+    ///   request may proceed.
     func refusal(of range: RangeID, seenIndex: UInt64) -> ConsensusOutcome?
 
-    /// Stops all groups, and with them the process, before a leader overwrites the range.
+    /// Stops all groups, and with them the process. Call it when the range's leader lacks entries
+    /// that are committed here, before it overwrites them.
     func stop(aheadOfLeaderIn range: RangeID) async
 }
 
@@ -72,7 +76,8 @@ extension RaftHost: LogHistory {
 }
 
 extension RaftHost {
-    /// Periodically saves the applied positions to disk, until cancelled.
+    /// Periodically saves the applied positions to disk, until cancelled. The same timer deletes
+    /// the expired files of interrupted snapshot transfers.
     ///
     /// A power cut takes the stores back to their last checkpoint, and the log does not record
     /// which entries are committed. Without the saved positions, a leader restored from an older

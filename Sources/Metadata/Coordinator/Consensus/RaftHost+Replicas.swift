@@ -5,6 +5,9 @@ import Raft
 
 /// Replaces a damaged or diverged replica with a snapshot from another coordinator. The Raft core
 /// is not involved, so the log and the votes are kept. ``ReplicaControl`` documents each method.
+///
+/// A *quarantined* replica is out of use until it is rebuilt; a marker file keeps it so across
+/// restarts. A group's `lane` is its store with the thread that applies entries to it.
 extension RaftHost: ReplicaControl {
     package func health(of range: RangeID) -> ReplicaHealth {
         handles[range]?.lane.health ?? ReplicaHealth()
@@ -22,12 +25,14 @@ extension RaftHost: ReplicaControl {
         guard let lane = handles[range]?.lane else { return }
         try await lane.onThread { [inbox] in
             do throws(CatalogueError) { try conversion.finish() } catch {
+                // A failed swap that has left the store closed stops the process.
                 if (lane.store as? SQLiteStore)?.isOpen == false {
                     inbox.post(.failed(.whileRunning(range, error)))
                 }
                 throw error
             }
         }
+        // With checksums, a sole voter's checkpoint writes a second copy of the system range.
         if range == .system { lane.submit(.checkpoint) }
     }
 
@@ -65,6 +70,7 @@ extension RaftHost: ReplicaControl {
             $0.group(range)?.updateSuspension(successors: successors, now: clocks.monotonic)
         }
         let files = QuarantineFiles(directory: directory, range: range, me: me)
+        // Checked again on the apply thread, where a rebuild may have ended the quarantine.
         try await lane.onThread { if lane.health.isQuarantined { try files.writeMarker() } }
     }
 
@@ -84,6 +90,7 @@ extension RaftHost: ReplicaControl {
             let bytes = lane.store.byteCount
             // Keep the old file only if it is small and there is ample free space.
             let isCheap = bytes <= min(RaftHostLimits.discardedBytesMax, spareBytes / 4)
+            // The marker outlasts the swap, so a crash in between restarts in quarantine.
             try files.writeMarker()
             try lane.replace(with: snapshot, keepingOldAt: isCheap ? files.discardedPath : nil)
             try files.removeMarker()

@@ -100,7 +100,6 @@ extension RaftHost: Consensus {
         return response
     }
 
-    /// Position and membership of one group.
     package func state(of range: RangeID) async -> ConsensusState? {
         let clocks = clocks
         return await onLoop(or: nil) {

@@ -36,7 +36,8 @@ extension RaftHost: RunningConsensus {
             guard let self else { return call.fail(WireFailure(.unavailable)) }
             self.query(call)
         }
-        // The fast path for a gateway in this process. With `nil`, it sends an ordinary query.
+        // The fast path for a gateway in this process, used while this node holds the leader's read
+        // lease (`fence` is open). Given `nil`, the gateway sends an ordinary query.
         routes.localLookup = { [weak self] range, query, seenIndex, deadline, loop, done in
             guard let self, let handle = handles[range],
                 refusal(of: range, seenIndex: seenIndex) == nil,
@@ -83,7 +84,8 @@ extension RaftHost: RunningConsensus {
         }
         let range = RangeID(rawValue: request.range)
         let done: ConsensusCompletion = { self.reply($0, to: request, call) }
-        // A write that hit the damage would suspend the replica, and so stop reads as well.
+        // A sole voter refuses writes to a damaged replica. One that hit the damage would take the
+        // replica out of use, and so stop reads as well.
         if health(of: range).damage != nil, isOnlyVoter(of: range) { return done(.damaged) }
         if let refusal = refusal(of: range, seenIndex: request.seenIndex) { return done(refusal) }
         let deadline = call.deadline
@@ -104,8 +106,8 @@ extension RaftHost: RunningConsensus {
         if !isQueued { done(.overloaded) }
     }
 
-    /// A proposer deletes its chunks if the state machine rejects its command. A replica without
-    /// page checksums may be damaged and reject a command that the others applied, so the rejection
+    /// A proposer deletes its chunks if the state machine refuses its command. A replica without
+    /// page checksums may be damaged and refuse a command that the others applied, so the refusal
     /// is first confirmed with another replica. If that fails, the outcome is `uncertain`.
     private func reply(
         _ outcome: ConsensusOutcome, to request: ProtoProposeRequest, _ call: ServerCall
@@ -134,6 +136,7 @@ extension RaftHost: RunningConsensus {
         let done: ConsensusCompletion = { call.reply(ProtoQueryReply($0)) }
         if let refusal = refusal(of: range, seenIndex: request.seenIndex) { return done(refusal) }
         let bytes = [UInt8](request.query)
+        // A long poll: the query runs once the range's change log has changed, or the wait ends.
         if case .listConsumers(let poll) = kind, let handle = handles[range],
             poll.waitMs > 0, handle.state.isServing
         {
@@ -144,6 +147,7 @@ extension RaftHost: RunningConsensus {
             return handle.lane.changeWaiters.wait(since: poll.since, until: end, on: call.eventLoop)
             { [weak self] in self?.query(range, bytes, deadline: deadline, done: done) }
         }
+        // Under the read lease, look-ups of single objects bypass the Raft loop and run in batches.
         guard case .getObject = kind, let handle = handles[range],
             handle.fence.isOpen({ clocks.monotonic })
         else { return query(range, bytes, deadline: call.deadline, done: done) }
@@ -201,6 +205,7 @@ package struct WireRaftTransport: RaftTransport {
             let reply: ProtoRaftSnapshotReply = try await pool.call(
                 .raftResume, to: node, request, deadline: pool.now + Self.resumeDeadline)
             return Int(clamping: reply.offset)
+            // The receiver's version cannot resume transfers, so start from the beginning.
         } catch .remote(let failure) where failure.code == .unknownMethod {
             return 0
         }

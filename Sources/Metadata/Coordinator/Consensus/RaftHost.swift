@@ -18,7 +18,8 @@ package final class RaftHost: Sendable {
     package struct Configuration: Sendable {
         package struct Group: Sendable {
             package var range: RangeID
-            /// The initial membership if this node is a founder; `nil` if a leader will add it.
+            /// The initial membership if this node is one of those that formed the cluster; `nil`
+            /// if a leader will add it.
             package var firstMembership: Membership?
             /// Opens the state machine; may block.
             package var open: @Sendable () throws -> any CatalogueStore
@@ -63,7 +64,8 @@ package final class RaftHost: Sendable {
         /// Replaces `raft-log/` in tests.
         package var logDisk: (any LogDisk)?
         package var segmentBytes = RaftLogLimits.segmentBytes
-        /// Whether writes could use up the reserve of free space between two rounds of maintenance.
+        /// Whether the free space reserved for the log is so small that writes could use it up
+        /// between two rounds of maintenance. The loop then measures it more often.
         var hasSmallReserve = false
         /// Whether the timer runs less often while no group has another member.
         var slowsDownAlone = false
@@ -91,22 +93,27 @@ package final class RaftHost: Sendable {
     let readers: ReaderPool
     let clocks: any Clocks
     let counters: HostCounters
+    /// Receives snapshots from other coordinators; `sender` sends them.
     let receiver: SnapshotReceiver
     let sender: SnapshotSender
-    /// Confirms with another replica that a rejected write's chunk is unreferenced.
+    /// Confirms with another replica that a refused write's chunk is unreferenced.
     let refusalCheck: Mutex<RefusalCheck?> = Mutex(nil)
+    /// Set while a snapshot is sent to rebuild another node's replica. Only one is sent at a time.
     let isSendingReplacement = Atomic(false)
     let me: NodeID
     let directory: String
     package let eventLoop: any EventLoop
-    /// The applied positions, saved on disk by ``recordCommitted()``.
+    /// The file in which ``recordCommitted()`` saves the groups' applied positions, so that a
+    /// restart knows which entries were committed.
     let mark: HighWaterMark
     /// The free bytes of each coordinator whose disk is too full for more objects.
     let lowSpaceNodes = Mutex<[NodeID: UInt64]>([:])
     private let loop: NIOLoopBoundBox<HostLoop?>
+    /// The Raft log that all groups share, with its thread.
     let log: LogLane
     let snapshotThread: DiskThread
     private let snapshotJobs: AsyncStream<SnapshotJob>
+    /// Yields the error that stops the groups, which ``run()`` throws.
     private let failures: AsyncStream<RaftHostError>
     private let failureContinuation: AsyncStream<RaftHostError>.Continuation
     private let isClosed = Atomic<Bool>(false)
@@ -265,7 +272,8 @@ extension RaftHost {
             failureContinuation: failureContinuation)
         try await thread.run { try parts.receiver.clearDirectory() }
         try await start(parts, configuration, transport, observer, logger)
-        // On a sole voter, this checkpoint writes the spare copy of the system range.
+        // On a sole voter, this checkpoint writes a second copy of the system range's file, from
+        // which a damaged one can be restored.
         if let system = handles[.system], system.store.hasChecksums {
             system.lane.submit(.checkpoint)
         }

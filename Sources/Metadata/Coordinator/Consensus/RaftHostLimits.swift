@@ -61,10 +61,12 @@ package enum RaftHostLimits {
     static let snapshotRetry = Duration.seconds(1)
     /// The same if the state machine is damaged, since each attempt copies all of it to find that.
     static let damagedSnapshotRetry = Duration.seconds(60)
-    /// The minimum time between two transfers of a group because of local damage or a slow disk.
+    /// The minimum time between two leadership transfers of a group because of a damaged replica or
+    /// a slow disk.
     static let damagedPauseMilliseconds: UInt64 = 10_000
-    /// How long a state machine that damage has suspended waits for a comparison to order its
-    /// rebuild, before the process stops. The log is not truncated meanwhile.
+    /// How long a state machine that has stopped applying because of damage waits for a comparison
+    /// of the replicas to order its rebuild, before the process stops. The log is not truncated
+    /// meanwhile.
     static let verdictWaitMilliseconds: UInt64 = 3_600_000
     /// When a replica is rebuilt, its old file is kept only up to this size.
     static let discardedBytesMax = 1 << 30
@@ -75,13 +77,13 @@ package enum RaftHostLimits {
     package static let entriesKeptMax = 8_192
     /// A member within this many entries of the leader's log has caught up.
     static let caughtUpEntries = 256
-    /// How long a graceful stop waits for others to take over.
+    /// How long a graceful stop waits for other coordinators to take over leadership.
     static let handOverMilliseconds: UInt64 = 3_000
     /// How long a new leader waits before it considers a transfer for balancing. The pause doubles
     /// with each attempt.
     package static let balanceMilliseconds: UInt64 = 15_000
     package static let maintenanceMilliseconds: UInt64 = 1_000
-    /// How often free space is measured during writes, if the reserve is small.
+    /// How often free space is measured during writes, if little of it is reserved for the log.
     static let freeSpaceMilliseconds: UInt64 = 20
     /// Ticks that one timer covers while this node is the only member of every group. Together they
     /// are shorter than its read lease.

@@ -42,6 +42,7 @@ final class ReaderPool: Sendable {
             read: { Self.read($0, now: eventLoop.now, inbox: inbox) }, offer: offerInTurn)
     }
 
+    /// Runs any query as a job of its own, and calls `done` on the reader thread.
     func execute(
         _ query: [UInt8], from group: GroupHandle, deadline: NIODeadline,
         done: @escaping ConsensusCompletion
@@ -50,7 +51,8 @@ final class ReaderPool: Sendable {
         if !isQueued { done(.overloaded) }
     }
 
-    /// Runs the look-up of one object that arrived on `loop`, batched by ``LookupBatcher``.
+    /// Runs the look-up of one object that arrived on `loop`, batched by ``LookupBatcher``, and
+    /// calls `done` on that loop.
     func lookUp(
         _ query: [UInt8], from group: GroupHandle, deadline: NIODeadline, on loop: any EventLoop,
         done: @escaping ConsensusCompletion
@@ -94,6 +96,7 @@ final class ReaderPool: Sendable {
             return .done(try group.store.runQuery(query))
         } catch {
             inbox.report(error, of: group.range)
+            // With other voters, the report moves leadership, so a retry may succeed.
             return error.isDamage && group.state.voters.count == 1 ? .damaged : .uncertain
         }
     }

@@ -18,10 +18,13 @@ package protocol ReplicaControl: Sendable {
     func finish(_ conversion: ChecksumConversion, of range: RangeID) async throws
 
     /// Sets the check that a replica without page checksums runs before it reports a write as
-    /// rejected, after which the proposer deletes the write's chunks.
+    /// refused. Undetected damage could make it refuse a write that the other replicas applied, and
+    /// the proposer would then delete chunks that are in use.
     func confirmRefusals(by check: @escaping RefusalCheck)
 
-    /// The digest that this replica took for a recent `DigestSpan` command.
+    /// The digest of a span of rows that this replica took when it applied the `DigestSpan` command
+    /// with this `token`; `nil` if it has none. A comparison checks that all replicas have the
+    /// same.
     func digest(of range: RangeID, token: UInt64) -> ProtoSpanDigest?
 
     /// Sends the commit index to the followers now, not with the next heartbeat.
@@ -30,7 +33,7 @@ package protocol ReplicaControl: Sendable {
     /// Records that a comparison has completed, which clears earlier read errors.
     func comparisonCompleted(of range: RangeID)
 
-    /// Counts a comparison that this node has led.
+    /// Counts, for metrics, a comparison that this node has led and the replicas that differed.
     func countComparison(differences: Int)
 
     /// Takes this replica out of use until it is rebuilt, also across restarts. The node keeps its
@@ -47,7 +50,8 @@ package protocol ReplicaControl: Sendable {
         _ range: RangeID, from source: NodeID, request: (UInt64) async throws -> Void
     ) async throws
 
-    /// The source's part of ``rebuild(_:from:request:)``.
+    /// The source's part of ``rebuild(_:from:request:)``: sends `node` a snapshot at `index` or
+    /// later, and returns when it has been delivered.
     func sendReplacement(of range: RangeID, to node: NodeID, from index: UInt64) async throws
 }
 
@@ -56,7 +60,7 @@ package typealias RefusalCheck = @Sendable (RangeID, _ chunk: Data) async -> Boo
 
 /// The known problems of one replica on this node.
 package struct ReplicaHealth: Hashable, Sendable {
-    /// Committed entries wait and are not applied.
+    /// The replica is out of use: it serves no queries, and committed entries wait unapplied.
     package var isSuspended = false
     /// Suspended, and a comparison has ordered its rebuild.
     package var isQuarantined = false
@@ -67,9 +71,11 @@ package struct ReplicaHealth: Hashable, Sendable {
 
     static let quarantined = ReplicaHealth(isSuspended: true, isQuarantined: true)
 
-    /// Whether it may be copied, and may confirm a deletion.
+    /// Whether the replica may be copied, and may confirm that a chunk is unreferenced before that
+    /// chunk is deleted.
     var isTrusted: Bool { !isSuspended && damage == nil }
 
+    /// - Parameter suspends: Whether the replica is suspended if `error` shows damage.
     mutating func record(_ error: CatalogueError, suspends: Bool) {
         guard error.isDamage else { return hadReadError = true }
         damage = damage ?? "\(error)"

@@ -6,9 +6,10 @@ import SQLite
 /// What this node's replica of a range holds, for metrics.
 package struct ReplicaUsage: Sendable {
     package var fileBytes: Int
-    /// `nil` for the system range.
+    /// The range's row counts and totals; `nil` for the system range.
     package var rows: ProtoRangeUsageFound?
-    /// When the oldest garbage that no backup pins was queued; `nil` if there is none.
+    /// When the oldest chunk that awaits garbage collection was queued, ignoring those kept for a
+    /// backup; `nil` if there is none.
     package var oldestGarbage: WallTime?
 }
 
@@ -36,7 +37,7 @@ extension RaftHost {
 
     /// Reads the local replica, on the reader threads.
     ///
-    /// - Throws: If the replica is damaged or suspended, or cannot be read at the moment.
+    /// - Throws: If the replica is damaged or waits to be rebuilt, or cannot be read at the moment.
     package func usage(of range: RangeID) async throws -> ReplicaUsage {
         guard let store = store(of: range) else {
             throw RaftHostError.stopped("the replica of \(range) is suspended")

@@ -54,7 +54,7 @@ final class SnapshotFile: Sendable {
     /// Reopens a partly received file at the offset in its trailer. A corrupt trailer makes
     /// ``finish(checksum:)`` fail.
     ///
-    /// - Returns: `nil` if there is no such file or position.
+    /// - Returns: `nil` if there is no such file, or its trailer has no valid offset.
     static func resume(
         _ name: String, size: Int, in directory: String
     ) throws(DiskError) -> SnapshotFile? {
@@ -99,7 +99,8 @@ final class SnapshotFile: Sendable {
         return ByteBuffer(bytes: bytes)
     }
 
-    /// Appends `piece`. After each resumption step, syncs the data and then updates the trailer.
+    /// Appends `piece`. Every `resumption.stepBytes`, syncs the data and then updates the trailer,
+    /// so that the trailer never covers bytes that a crash could lose.
     ///
     /// - Returns: `false` if the piece would exceed `size`.
     func append(_ piece: ByteBuffer) throws(DiskError) -> Bool {

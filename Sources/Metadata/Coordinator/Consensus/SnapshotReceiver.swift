@@ -34,6 +34,7 @@ final class SnapshotReceiver: Sendable {
     /// The name prefix of a partly received file. Such a file survives a restart.
     private static let partial: String = "partial-"
 
+    /// The partial files of interrupted transfers.
     let kept = KeptFiles<Void>()
     private let directory: String
     private let ranges: Set<RangeID>
@@ -43,6 +44,7 @@ final class SnapshotReceiver: Sendable {
     private let busy = Mutex<Set<RangeID>>([])
     /// Snapshots requested to rebuild a local replica: their source, and the file once received.
     private let requested = Mutex<[RangeID: (source: NodeID, snapshot: ReceivedSnapshot?)]>([:])
+    /// Numbers the names of completed files.
     private let count = Atomic<UInt64>(0)
 
     init(

@@ -16,15 +16,17 @@ import Wire
 final class SnapshotSender: Sendable {
     struct Prepared: Sendable {
         let file: SnapshotFile
+        /// The log position and membership at which the snapshot was taken.
         let mark: SnapshotMark
         let checksum: UInt32
-        /// The apply lane's count when the snapshot was taken. If the store has been replaced
-        /// since, this snapshot may be of a damaged replica.
+        /// ``ApplyLane/installCount`` when the snapshot was taken. If it has risen, the store has
+        /// been replaced since, and this snapshot may be of a damaged replica.
         let installCount: Int
         /// The furthest offset that any attempt has reached.
         var sentBytes: Int = 0
     }
 
+    /// The files of interrupted transfers.
     let kept = KeptFiles<Prepared>()
     private let directory: String
     private let handles: [RangeID: GroupHandle]
@@ -36,6 +38,7 @@ final class SnapshotSender: Sendable {
     private let diskSpace: HostDiskSpace
     private let clocks: any Clocks
     private let logger: Logger
+    /// Numbers the names of the files.
     private let count: Atomic<UInt64> = Atomic(0)
 
     init(
@@ -213,6 +216,8 @@ final class SnapshotSender: Sendable {
         }
     }
 
+    /// - Parameter resumes: Whether the file was kept from an earlier attempt, so that the receiver
+    ///   may already have a part of it.
     private func transfer(_ snapshot: Prepared, for job: SnapshotJob, resumes: Bool) async throws {
         let file = snapshot.file
         let thread = self.thread

@@ -26,8 +26,9 @@ struct Pace {
 
     /// - Parameters:
     ///   - isAlone: The cluster has no nodes outside this process.
+    ///   - hasMap: The cluster map, which assigns partitions to storage nodes, exists.
     ///   - changeCount: Rises with each change of the catalogue or of a node's liveness.
-    ///   - isCalm: No node is late, no partition moves and no replica is damaged.
+    ///   - isCalm: No heartbeat is late, no partition is moving and no replica is damaged.
     mutating func mode(
         isAlone: Bool, hasMap: Bool, isCalm: Bool, changeCount: UInt64, now: MonotonicTime
     ) -> Mode {

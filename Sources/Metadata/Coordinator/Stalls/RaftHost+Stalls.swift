@@ -10,8 +10,9 @@ extension Consensus {
 }
 
 /// The part of ``RunningConsensus`` through which the ``StallMonitor`` observes the host's threads
-/// and moves leadership away from a stalled node.
+/// and moves leadership away from a *stalled* node, on which a thread or service makes no progress.
 extension RaftHost {
+    /// The reader threads, with `nil`, and each group's apply thread, with its range.
     package var threads: [(thread: DiskThread, range: RangeID?)] {
         var all: [(thread: DiskThread, range: RangeID?)] = readers.threads.map { ($0, nil) }
         for range in ranges {

@@ -5,9 +5,9 @@
 /// that disk. It is compared with a majority of the others, so equally slow disks cause no
 /// transfer.
 struct SlowLog {
-    /// The disk must have been behind on this many of the last ten ticks.
+    /// The disk must have been behind on this many of the last ten ticks of the loop's timer.
     static let lateTicksMax: Int = 5
-    /// How long `status` mentions the slow disk.
+    /// How long `cluster.status` mentions the slow disk.
     static let noteMilliseconds: UInt64 = 30_000
     /// How long leaderships are not balanced after a slow write.
     static let balancingPauseMilliseconds: UInt64 = 5_000

@@ -1,6 +1,7 @@
 import NIOCore
 
-/// The limits of stall detection. See ``StallMonitor``.
+/// The limits of stall detection. ``StallMonitor`` samples each thread or service of the
+/// coordinator once per *round*; one that has work but makes no progress has *stalled*.
 enum StallLimits {
     /// Between two rounds of probes.
     static let interval = TimeAmount.seconds(1)
@@ -8,17 +9,19 @@ enum StallLimits {
     static let rounds = 3
     /// The same for an apply thread, whose checkpoints wait for the disk.
     static let applyRounds = 4
-    /// The same for components that watches and commits do not wait for.
+    /// The same for components that neither commits nor watches (other nodes' long polls of the
+    /// system range) wait for.
     static let backgroundRounds = 6
-    /// Rounds without progress after which the node is not ready: requests have timed out by then.
+    /// Rounds without progress after which the node fails its readiness check: requests have timed
+    /// out by then.
     static let unreadyRounds: Int = 11
     /// The delay from a round that finds a stall to the refusal of waiting calls, which gives a
     /// leadership transfer time to complete.
     static let refusalDelay = TimeAmount.milliseconds(250)
     /// Calls tracked at once. Further calls are not refused early, and end at their deadlines.
     static let callsMax = 16_384
-    /// The pause after every voter has declined a transfer. Each attempt blocks writes for a
-    /// second.
+    /// The pause after every voter has declined a leadership transfer. Each attempt blocks writes
+    /// for a second.
     static let transferPauseMilliseconds: UInt64 = 15_000
     /// A stalled node campaigns after this long without a leader.
     static let leaderlessMilliseconds: UInt64 = 5_000

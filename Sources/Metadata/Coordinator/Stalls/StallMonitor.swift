@@ -29,7 +29,8 @@ final class StallMonitor: Sendable {
             + "check its disk, CPU and open file limit, or restart it"
     }
 
-    /// The ``problem``, once it has outlasted request timeouts and makes the node not ready.
+    /// The ``problem``, once it has outlasted request timeouts. The node then fails its readiness
+    /// check.
     var unreadiness: String? {
         probes.withLock { $0.contains(where: \.makesUnready) } ? problem : nil
     }

@@ -16,10 +16,12 @@ struct StallProbe: Sendable {
     var movesLeadership: Bool = true
     /// Whether the component is a reader thread, which runs queries.
     var isReader: Bool = false
+    /// The rounds without progress that make a stall.
     private let roundsMax: Int
     private let progress: @Sendable () -> UInt64?
     private var last: UInt64?
     private var rounds = 0
+    /// Added to the limits while syncs are slow. It does not shrink until there is progress.
     private var extraRounds: Int = 0
 
     /// - Parameter progress: Changes as work completes, and is `nil` without work. Must not block.
@@ -53,6 +55,7 @@ struct StallProbe: Sendable {
     }
 
     var isStalled: Bool { rounds >= roundsMax + extraRounds }
+    /// Whether the stall has lasted so long that the node fails its readiness check.
     var makesUnready: Bool { rounds >= StallLimits.unreadyRounds + extraRounds }
 
     /// Takes this round's sample.

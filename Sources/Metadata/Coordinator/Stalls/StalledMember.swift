@@ -1,13 +1,15 @@
 import Core
 
-/// Decides on the leadership of one Raft group while this node is stalled (see ``StallMonitor``).
-/// Times are monotonic milliseconds.
+/// Decides on the leadership of one Raft group while this node is *stalled*: it still exchanges
+/// Raft messages, but a thread or service that it needs to serve requests makes no progress (see
+/// ``StallMonitor``). Times are monotonic milliseconds.
 ///
 /// A stalled leader may still serve in part, which is better than no leader. So it steps down only
 /// for a voter that accepts a transfer, and campaigns only if no other voter has won an election.
 struct StalledMember {
     /// When the stall was detected, or this node last led.
     private var since: UInt64
+    /// The voters that were offered leadership; `triedAt` is the time of the last offer.
     private var tried: Set<NodeID> = []
     private var triedAt: UInt64 = 0
 

@@ -1,7 +1,7 @@
 /// Measures how long a sync of the Raft log takes, so that commit deadlines and stall limits can
 /// allow for a slow disk. ``HostLoop`` feeds it. Times are monotonic milliseconds.
 package struct SyncTime: Sendable {
-    /// From this duration on, `status` reports the disk and leadership balancing pauses.
+    /// From this duration on, `cluster.status` reports the disk and leadership balancing pauses.
     private static let slowMilliseconds: UInt64 = 500
     /// A commit may wait for two syncs of the log, and for three of a checkpoint.
     private static let syncsPerCommit: UInt64 = 5
@@ -13,7 +13,10 @@ package struct SyncTime: Sendable {
     private var syncCount: UInt64?
     private var waitingSince: UInt64?
 
-    /// - Parameter since: When the oldest write that is not durable was handed to the log.
+    /// Records when the current wait for the disk began.
+    ///
+    /// - Parameter since: When the oldest write that is not durable was handed to the log; `nil` if
+    ///   all are durable.
     mutating func wait(since: UInt64?) { waitingSince = since.map { max($0, completedAt) } }
 
     /// The log has finished a batch.
@@ -36,7 +39,7 @@ package struct SyncTime: Sendable {
         min(latest * Self.syncsPerCommit, Self.allowanceMillisecondsMax)
     }
 
-    /// For `status`; `nil` unless the current sync or a recent one is slow.
+    /// A message for `cluster.status`; `nil` unless the current sync or a recent one is slow.
     func note(now: UInt64) -> String? {
         let recent: UInt64 = now < completedAt + SlowLog.noteMilliseconds ? latest : 0
         let time: UInt64 = max(recent, now - min(waitingSince ?? now, now))
