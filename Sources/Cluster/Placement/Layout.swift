@@ -55,11 +55,13 @@ package enum Layout {
     ///     `Limits.nodeCountMax`.
     ///   - replicas: The replication factor, 1...`Limits.replicationFactorMax`. If there are fewer
     ///     nodes, each gets one copy.
-    ///   - partitionBytes: The size of one replica
-    ///     (``DiskUse/partitionBytes(of:on:)``); 0 if negligible.
-    ///   - sharesDisks: Whether erasure-coded pools use the same disks.
-    /// - Returns: One list for each partition; the first of a list is its preferred reader,
-    ///   balanced over the nodes.
+    ///   - partitionBytes: The size of one replica (``DiskUse/partitionBytes(of:on:)``);
+    ///     0 if negligible, in which case no node sheds replicas for lack of space.
+    ///   - sharesDisks: Whether erasure-coded partitions use the same disks. If so, a node whose
+    ///     reported usage exceeds ``PlacementLimits/acceptPercent`` gains no replicas beyond its
+    ///     fair share, because the replicas counted here understate how full it is.
+    /// - Returns: The nodes of each partition. Reads try the first node of a list first, so that
+    ///   position is balanced over the nodes.
     /// - Complexity: O(partitions × nodes) for a new layout, O(changes × partitions) for a small
     ///   change.
     package static func target(
@@ -78,10 +80,11 @@ package enum Layout {
         return solver.lists
     }
 
-    /// The target layout for the pool of one erasure profile.
+    /// The target layout for the partitions of one erasure profile (K data + M parity fragments).
     ///
     /// - Returns: K+M nodes for each partition, or all nodes if there are fewer. They are in slot
-    ///   order only for a partition that had no nodes: ``MovePlan`` keeps existing slots.
+    ///   (fragment number) order only for a partition that had no nodes: ``MovePlan`` keeps
+    ///   existing slots.
     package static func target(
         current: [[NodeID]], nodes: [LayoutNode], profile: ErasureProfile,
         partitionBytes: UInt64 = 0

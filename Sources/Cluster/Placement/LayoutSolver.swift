@@ -1,8 +1,9 @@
 import Core
 
-/// The working state of ``Layout`` for one pool of partitions. `init` computes each node's quota
-/// and drops the replicas that violate the bounds; `fill()` and `balance()` then complete the
-/// layout. Nodes, zones, machines and partitions are array indices, with nodes sorted by id.
+/// The working state of ``Layout`` for one pool: the partitions of replicated chunks, or those of
+/// one erasure profile. `init` computes each node's quota and drops the replicas that violate the
+/// bounds; `fill()` and `balance()` then complete the layout. Nodes, zones, machines and partitions
+/// are array indices, with nodes sorted by id.
 ///
 /// Invariants: a partition's replicas are on distinct nodes, and `load` counts the replicas on each
 /// node. Once ``fill()`` has run, a partition has between `zoneLower` and `zoneUpper` replicas in
@@ -123,7 +124,7 @@ struct LayoutSolver {
             || replicaCount(of: partition, machine: machine) > machineLower[machine]
     }
 
-    /// Whether moving the partition's replica from `source` to `destination` respects all constraints.
+    /// Whether moving the partition's replica from `source` to `destination` is allowed.
     func canMove(_ partition: Int, from source: Int, to destination: Int) -> Bool {
         if isFull[destination] || replicaNodes[partition].contains(destination) { return false }
         if machineOf[source] == machineOf[destination] { return true }

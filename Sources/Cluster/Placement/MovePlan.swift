@@ -53,8 +53,11 @@ package struct MovePlan: Equatable, Sendable {
     /// A move that is ready to begin if the limits allow.
     private struct Candidate {
         let step: Step
+        /// How many more nodes the partition can lose and stay readable; -1 if it is unreadable.
         let lossesTolerated: Int
+        /// Whether it has fewer live copies or fragments than it should.
         let isShort: Bool
+        /// Whether it can tolerate no further loss, which lets the move exceed the limits.
         let isLastCopy: Bool
         let destinations: [NodeID]
         let isDeferred: Bool
@@ -101,7 +104,7 @@ package struct MovePlan: Equatable, Sendable {
         precondition(places.count == target.count)
         var budget = MoveBudget(limits)
         var candidates: [Candidate] = []
-        var failing: [(partition: PartitionID, takers: [NodeID])] = []
+        var failing: [(partition: PartitionID, destinations: [NodeID])] = []
         let nodes = Nodes(
             live: live, lost: lost, draining: draining, unable: full.union(unresponsive))
         var poolStart = 0
@@ -166,6 +169,8 @@ package struct MovePlan: Equatable, Sendable {
         if place.nodes == target || place.nodes.allSatisfy(target.contains) { return nil }
         guard place.redundancy(counting: nodes.live.contains).isReadable else {
             let atBest = place.redundancy { nodes.live.contains($0) || nodes.lost.contains($0) }
+            // If even the lost nodes could not make it readable, the data is gone. Otherwise wait
+            // for them. No fragment can be rebuilt meanwhile, but a draining node's can be copied.
             if !atBest.isReadable, let step = step(replacing: { !nodes.live.contains($0) }) {
                 recreate.append(step)
                 return nil
@@ -185,7 +190,7 @@ package struct MovePlan: Equatable, Sendable {
     /// that lets a candidate begin which has not been deferred itself.
     private mutating func begin(
         _ candidates: [Candidate], _ budget: MoveBudget,
-        _ failing: [(partition: PartitionID, takers: [NodeID])], unable: Set<NodeID>
+        _ failing: [(partition: PartitionID, destinations: [NodeID])], unable: Set<NodeID>
     ) {
         var budget = budget
         var failing = failing
@@ -199,11 +204,12 @@ package struct MovePlan: Equatable, Sendable {
                 !budget.allowsMove(for: destinations, isLastCopy: candidate.isLastCopy),
                 let index = failing.firstIndex(where: {
                     budget.allowsMove(
-                        for: destinations, isLastCopy: candidate.isLastCopy, without: $0.takers)
+                        for: destinations, isLastCopy: candidate.isLastCopy,
+                        without: $0.destinations)
                 })
             {
                 let move = failing.remove(at: index)
-                budget.release(for: move.takers)
+                budget.release(for: move.destinations)
                 deferred.append(move.partition)
             }
             guard budget.allowsMove(for: destinations, isLastCopy: candidate.isLastCopy) else {
@@ -249,7 +255,7 @@ package struct MovePlan: Equatable, Sendable {
     }
 
     /// `target`, padded with the partition's lost nodes up to `replicas` or the partition's current
-    /// number of nodes, whichever is smaller.
+    /// number of nodes, whichever is smaller. They stay listed because they may return with a copy.
     private static func keeping(
         _ lost: Set<NodeID>, of replicaNodes: [NodeID], in target: [NodeID], upTo replicas: Int
     ) -> [NodeID] {

@@ -23,17 +23,21 @@ package struct PartitionPlace: Hashable, Sendable {
     package var destinations: [NodeID] { next.filter { !nodes.contains($0) } }
 
     /// The nodes that must pull the partition before its move is committed. If the move drops a
-    /// copy without replacing it, that includes the nodes that stay: a chunk may be missing or
-    /// corrupt on all of them.
+    /// copy without replacing it, as when the replication factor is lowered, that includes the
+    /// nodes that stay: the dropped copy of a chunk may be its only good one.
+    ///
+    /// - Parameter live: The nodes whose copies count: those not marked lost or removed.
     package func receivers(among live: Set<NodeID>) -> [NodeID] {
+        // The list gets shorter, and is left with fewer live nodes than before, or none.
         let isNarrowing: Bool =
             next.count < nodes.count
             && next.count(where: live.contains) < max(1, nodes.count(where: live.contains))
         return isNarrowing ? next : destinations
     }
 
-    /// Whether the partition is closed to writes because its pool is about to be retired. This is
-    /// recorded as a move without a destination.
+    /// Whether the partition is closed to writes because all partitions of its erasure profile are
+    /// about to be removed from the map. This is recorded as a move to the same nodes, which copies
+    /// nothing but, like any move, blocks new chunks.
     package var isFenced: Bool { profile != nil && !next.isEmpty && next == nodes }
 
     /// The fragment that a node should hold, now or after the move: a move never changes the slot
@@ -65,7 +69,9 @@ extension PartitionMap {
     package subscript(partition: PartitionID) -> PartitionPlace {
         let profile = partition.profile
         let pool = pool(of: profile)
-        // With an unknown profile code, the raw value is beyond the replicated partitions.
+        // A partition id has its erasure profile's code in the top bits. An unknown code also gives
+        // a `profile` of `nil`. Indexing by the whole raw value then falls beyond the pool, so the
+        // result has no nodes instead of those of an unrelated replicated partition.
         let index = profile == nil ? Int(partition.rawValue) : partition.number
         return index < pool.count ? pool[index] : PartitionPlace(profile: profile)
     }

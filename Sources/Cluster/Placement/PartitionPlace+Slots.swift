@@ -8,6 +8,8 @@ extension PartitionPlace {
     /// removed nodes get one first, then those of lost nodes.
     ///
     /// - Parameters:
+    ///   - live: Nodes whose fragments count. A node in neither this set nor `lost` was removed.
+    ///   - lost: Nodes that have been down for too long, but may return with their fragments.
     ///   - unable: Nodes that cannot be destinations.
     ///   - mayLeave: Which of the nodes that are not in `target` to replace.
     package func slots(

@@ -27,7 +27,7 @@ struct PathSearch {
     /// - Returns: The moves of the chain, all of them possible at once; `nil` if there is none.
     mutating func shortest(
         from sources: [Int], isGoal: [Bool],
-        moves: (_ giver: Int, _ visit: (LayoutMove) -> Bool) -> Void
+        moves: (_ source: Int, _ visit: (LayoutMove) -> Bool) -> Void
     ) -> [LayoutMove]? {
         queue = sources
         for source in sources { isSeen[source] = true }

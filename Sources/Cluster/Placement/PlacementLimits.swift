@@ -6,8 +6,8 @@ package enum PlacementLimits {
     /// gives it. Without the limit, the last node in a zone would get a copy of every partition,
     /// fill up, and block writes to all of them.
     package static let overloadFactor = 2
-    /// A node's load may differ from its share by this percentage, and by at least one partition,
-    /// without triggering a move.
+    /// A node's number of replicas may differ from its share by this percentage, and by at least
+    /// one partition, without triggering a move.
     package static let slackPercent = 2
 
     /// A storage node with less free space than this refuses new chunks.
@@ -17,7 +17,8 @@ package enum PlacementLimits {
     package static let acceptPercent = 70
     package static let shedTargetPercent = 85
     package static let sheddingPercent = 90
-    /// A node sheds replicas only if it exceeds its fair share by at least this percentage.
+    /// A node sheds replicas only if it exceeds its fair share (in proportion to usable space) by
+    /// at least this percentage.
     package static let fairSlackPercent = 5
 
     /// The largest weight of a node. Weights are in MiB, so capacity counts up to 4 PiB.

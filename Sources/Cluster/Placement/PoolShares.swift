@@ -23,6 +23,7 @@ struct PoolShares {
         self.held = held
         let perMachine = Quota.minimumLimit(of: copies, caps: domains.machineSizes)
         if let parity {
+            // A chunk survives losing M fragments, so that is the limit wherever it can be met.
             zoneMax =
                 Quota.minimumLimit(of: copies, caps: domains.zoneSizes) <= parity ? parity : copies
             machineMax = perMachine <= parity ? parity : copies
@@ -58,13 +59,16 @@ struct PoolShares {
     func quotas(of nodes: [LayoutNode], limits: [Int]) -> [Int] {
         let weights = nodes.map { Quota.weight(ofBytes: $0.capacityBytes) }
         var most = nodes.indices.map { nodes[$0].isFull ? min(held[$0], limits[$0]) : limits[$0] }
+        // The spread limits outrank the disk limits, so lift those on nodes that are not full.
         if hasSpreadLimits, fitting(most, zone: zoneMax, machine: machineMax) < total {
             most = nodes.indices.map { nodes[$0].isFull ? held[$0] : partitions }
         }
+        // As a last resort, full nodes get replicas too.
         if most.reduce(0, +) < total { most = limits }
         let caps = caps(by: weights, within: most)
         let unavoidable = Quota.minimumLimit(
             of: total, caps: domains.perMachine(caps), unit: partitions)
+        // Find the fewest replicas of a partition per zone, then per machine, at which all fit.
         var zone = 1
         var machine = unavoidable
         while fitting(caps, zone: zone, machine: max(machineMax, unavoidable)) < total { zone += 1 }

@@ -60,8 +60,8 @@ package struct DiskUse: Hashable, Sendable {
 /// same excess. That estimate is too high while most nodes have moved chunks yet to delete, as
 /// after nodes have joined, so a node sheds only if its reported usage is above the threshold too.
 ///
-/// No state is kept, so a new leader decides the same. The gap between accepting and shedding keeps
-/// partitions from moving back and forth.
+/// No state is kept, so a newly elected coordinator computes the same limits. The gap between
+/// accepting and shedding keeps partitions from moving back and forth.
 ///
 /// No limit is below the node's fair share, which is proportional to usable space. So if all disks
 /// are full, none sheds, and every replica has a node regardless of the percentages.
@@ -74,8 +74,9 @@ struct ReplicaLimits {
 
     /// - Parameters:
     ///   - partitionBytes: The size of one replica; 0 if negligible, which disables the limits.
-    ///   - sharesDisks: Other pools use the same disks, so the replicas of this one may understate
-    ///     how full a disk is.
+    ///   - sharesDisks: Other pools (sets of partitions with another erasure profile or none) use
+    ///     the same disks, so the replicas of this one may understate how full a disk is. A node
+    ///     that reports more than `acceptPercent` then accepts only up to its fair share.
     init(nodes: [LayoutNode], shares: PoolShares, partitionBytes: UInt64, sharesDisks: Bool) {
         let held = shares.held
         let partitions = shares.partitions

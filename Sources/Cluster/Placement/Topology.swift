@@ -1,7 +1,7 @@
 import Core
 
 /// Decides which erasure profiles (K data + M parity fragments) a set of disks can hold, and which
-/// one `auto` selects. Each storage node is one disk.
+/// one the setting `ERASURE_CODING=auto` selects. Each storage node is one disk.
 package struct Topology: Sendable {
     package enum Domain: String, Sendable {
         case zone, machine
@@ -15,6 +15,7 @@ package struct Topology: Sendable {
         /// One of `count` zones or machines would hold `fragments` of a chunk, more than M.
         case crowded(ErasureProfile, Domain, count: Int, fragments: Int)
 
+        /// Whether an operator may accept the risk with `--force`.
         package var isOverridable: Bool { if case .crowded = self { true } else { false } }
 
         package var description: String {
@@ -57,7 +58,8 @@ package struct Topology: Sendable {
     /// Why `auto` falls back to replication; `nil` if it does not.
     package var autoRefusal: Refusal? { auto == nil ? refusal(of: Self.autoProfiles[0]) : nil }
 
-    /// An explicit profile is returned unchecked: see ``refusal(of:)``.
+    /// The profile that the setting selects; `nil` means replication. An explicit profile is
+    /// returned unchecked: see ``refusal(of:)``.
     package func resolve(_ setting: ErasureSetting) -> ErasureProfile? {
         switch setting {
         case .off: nil

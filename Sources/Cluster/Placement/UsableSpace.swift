@@ -1,7 +1,8 @@
 import Core
 
 /// Estimates how many bytes of objects fit on disks of mixed sizes, under the layout's rules for
-/// spreading replicas over zones and machines. Used by status reports and migration surveys.
+/// spreading replicas over zones and machines. Used by status reports, and to check whether a
+/// migration from another store will fit.
 package struct UsableSpace {
     private let domains: FailureDomains
     private let free: [Int]

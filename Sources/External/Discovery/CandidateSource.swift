@@ -1,22 +1,27 @@
 import Cloud
 import Core
 
-/// The state that ``Candidates`` keeps for one discovery plugin: its schedule, its last good result
-/// and its entry in the report. It does no I/O.
+/// The state that ``Candidates`` keeps for one *source*, a discovery plugin such as DNS or a cloud
+/// API: when it may be queried next, and the peers (addresses of possible cluster nodes) that it
+/// last returned. It does no I/O.
 struct CandidateSource: Sendable {
     /// A change that is worth logging.
     enum Event: Equatable, Sendable {
         case failed(String)
         case recovered
         case found(count: Int, isPartial: Bool)
-        /// The source responded with no peers. The payload lists what it found but rejected.
+        /// The source responded with no peers. The payload lists the entries that it found but
+        /// could not use, such as stopped instances.
         case noPeers([LeftOut])
     }
 
     private(set) var schedule: DiscoverySchedule
+    /// The source's status for operators. Its `peers` also serves as the last good result.
     private(set) var report: DiscoveryReport.Source
-    /// Whether the source has ever returned a peer. Until then, the list on disk is used as well.
+    /// Whether the source has returned a peer since this process started. Until all sources have,
+    /// ``Candidates`` also uses the addresses that it has saved to disk.
     private(set) var hasFoundPeers = false
+    /// The kind of the last error and whether the last result was empty, to avoid logging repeats.
     private var lastErrorKind: String?
     private var wasEmpty = false
 
@@ -30,16 +35,18 @@ struct CandidateSource: Sendable {
 
     /// Begins a round, one query of the source, if it is due.
     ///
-    /// - Parameter isAwaited: Whether a caller is waiting for the result. A background refresh
-    ///   begins only if the last result is stale.
-    /// - Returns: Whether the round has begun.
+    /// - Parameter isAwaited: Whether a caller is waiting for the result. If not, this is a
+    ///   background refresh, which begins only if the last result is also stale.
+    /// - Returns: Whether the round has begun. If so, query the source and then call `end`.
     mutating func begin(_ now: MonotonicTime, isAwaited: Bool) -> Bool {
         guard schedule.isDue(now), isAwaited || schedule.isStale(now) else { return false }
         schedule.began(now)
         return true
     }
 
-    /// Records the outcome of a round, and returns the changes to log.
+    /// Records the outcome of a round, and returns the changes to log. After a failure or an empty
+    /// result, the last known peers stay in use. `now` drives the schedule, `wall` is shown in the
+    /// report, and `randomFraction`, in `0..<1`, adds jitter to the time of the next round.
     mutating func end(
         _ outcome: DiscoveryOutcome, now: MonotonicTime, wall: WallTime, randomFraction: Double
     ) -> [Event] {
@@ -49,7 +56,7 @@ struct CandidateSource: Sendable {
         case .success(let found):
             return succeeded(found, now, randomFraction)
         case .failure(let error):
-            // A round that failed before any API call is still charged as one call.
+            // Against an API quota, a round that failed before any call still counts as one.
             let callCount = schedule.cost == .apiQuota ? max(1, outcome.callCount) : 0
             schedule.failed(
                 now, callCount: callCount, retryAfter: error.retryAfter,

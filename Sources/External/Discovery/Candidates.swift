@@ -4,8 +4,9 @@ import Foundation
 import Logging
 import Synchronization
 
-/// The addresses at which coordinators may be: the union of the last results of all discovery
-/// plugins. The list is saved to disk, so that a node can rejoin while its sources are unavailable.
+/// The addresses at which coordinators may be: the union of the last results of all *sources*
+/// (discovery plugins). The list is saved to disk, so that a node can rejoin while its sources are
+/// unavailable.
 ///
 /// Callers may call ``find()`` as often as they like; each source is queried only when its
 /// ``DiscoverySchedule`` allows. The file is a JSON list of `host:port`. It is only a hint, so a
@@ -90,7 +91,7 @@ package final class Candidates: Sendable {
     }
 
     /// Recomputes the list. The saved addresses stay in it until every source has returned a peer
-    /// in this process.
+    /// in this process. `isNew` means that the list has changed and must be saved.
     private static func update(_ state: inout State) -> (found: [String], isNew: Bool) {
         var found = Set(state.sources.flatMap(\.candidates))
         if !state.sources.allSatisfy(\.hasFoundPeers) { found.formUnion(state.saved) }

@@ -5,6 +5,7 @@ import Core
 /// cluster's tag in this machine's AWS account and region, Google project or Azure resource group.
 package struct CloudDiscovery: DiscoveryPlugin {
     private let provider: Cloud?
+    /// The clouds' API clients. Their shared `shell` sends the HTTP requests and counts them.
     private let clients: CloudClients
     private let cluster: String
     private let port: Int

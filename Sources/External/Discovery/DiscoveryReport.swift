@@ -12,7 +12,9 @@ package struct DiscoveryReport: Sendable, Equatable {
         package var failingSince: WallTime?
         /// The last known peers. A failed or empty round leaves them unchanged.
         package var peers: [Peer] = []
+        /// The entries that the last successful round found but could not use.
         package var leftOut: [LeftOut] = []
+        /// Whether that round returned only part of the source's list.
         package var isPartial = false
         package var roundCount = 0
         package var failureCount = 0

@@ -15,7 +15,9 @@ package struct DiscoverySchedule: Sendable, Equatable {
     /// The number of consecutive failed rounds.
     package private(set) var failureCount = 0
     private var beganAt: MonotonicTime?
+    /// When the source's result last changed; at first, when the first round began.
     private var changedAt: MonotonicTime?
+    /// The API calls that the next round is expected to take, judging by earlier rounds.
     private var lastCallCount = 1
     /// The times of the last ``DiscoveryLimits/callsPerMinuteMax`` API calls, oldest first.
     private var calls: [MonotonicTime] = []

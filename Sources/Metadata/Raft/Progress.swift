@@ -42,6 +42,8 @@ struct Progress: Hashable, Sendable {
         self.since = since
     }
 
+    /// Records the send time and ReadIndex round that a reply echoes. A reply with the `zero` stamp
+    /// echoes no message of this term, so it extends no lease and confirms no read.
     mutating func acknowledge(_ stamp: RaftMessage.Stamp) {
         guard stamp.sentAt > 0 else { return }
         ackedAt = max(ackedAt ?? 0, stamp.sentAt)

@@ -163,6 +163,7 @@ extension RaftNode {
         if let votedFor = hardState.votedFor, !Mutation.isOn(.voteTwice) {
             return votedFor == message.from
         }
+        // Refuse if this term already has a known leader.
         return leader == nil
     }
 
@@ -171,6 +172,7 @@ extension RaftNode {
             let isCurrent = reply.isGranted ? message.term == term.next : message.term == term
             guard role == .preCandidate, isCurrent else { return }
         } else if role != .candidate {
+            // The election has timed out, but votes that slow disks delayed can still win it.
             lateVotes?.record(message.from, isGranted: reply.isGranted)
             if lateVotes?.outcome(in: membership) == .won, canCampaign { becomeLeader(now: now) }
             return

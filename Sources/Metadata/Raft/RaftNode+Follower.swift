@@ -36,6 +36,7 @@ extension RaftNode {
         }
         // Dropping the request is safe: the leader resends it after a heartbeat.
         if installing != nil || isBehindApplying { return }
+        // The logs match up to the commit index, so have the leader continue from there.
         guard request.previous.index >= commit else {
             sendAppendReply(.matched(commit), to: node, stamp: request.stamp)
             return
@@ -126,8 +127,11 @@ extension RaftNode {
         if index > commit { commit = index }
     }
 
-    // MARK: Snapshots (Raft thesis §5)
+    // MARK: Snapshots (Raft thesis, chapter 5)
 
+    /// Handles a snapshot whose bytes have all arrived. `mark` is its metadata: its last log
+    /// position and the membership there. The caller is asked to install it only if the log lacks
+    /// that position.
     mutating func receive(_ mark: SnapshotMark, from node: NodeID) {
         // Ignore a snapshot from a term later than the leader's: terms never decrease along a log,
         // so the leader's entries could not follow it.
@@ -146,7 +150,7 @@ extension RaftNode {
     }
 
     /// Reports that ``RaftReady/snapshotToInstall`` has durably replaced the state machine, the log
-    /// and the log's mark.
+    /// and the log's compaction point.
     package mutating func snapshotInstalled(now: MonotonicTime) {
         guard let mark = installing else { return }
         installing = nil

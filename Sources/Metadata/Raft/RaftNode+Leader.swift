@@ -52,6 +52,7 @@ extension RaftNode {
     /// are responsive, and each has entries that the leader's disk lacks or is waiting for that
     /// disk to supply older entries or a snapshot. Otherwise a slow leader is better than none.
     private func canMajorityContinueWithoutLeader(now: UInt64) -> Bool {
+        // The followers have already committed entries without the leader's disk.
         if commit > durable { return true }
         let readyCount = progress.count { peer in
             guard peer.isVoter, peer.node != id, let ackedAt = peer.ackedAt,
@@ -103,8 +104,8 @@ extension RaftNode {
 
     func checkProposal() throws(RaftError) {
         guard role == .leader else { throw .notLeader(leader: leaderHint) }
-        // A leader that is being removed commits its removal but accepts nothing new (Raft thesis
-        // §4.2.2).
+        // A leader that is being removed stays until its removal commits (Raft thesis §4.2.2). It
+        // accepts no new proposals in the meantime.
         guard membership.isVoter(id) else { throw .notLeader(leader: nil) }
         if let transfer { throw .transferring(to: transfer.to) }
     }
@@ -135,6 +136,8 @@ extension RaftNode {
             isHeartbeatWanted = false
             heartbeatDue = now + configuration.heartbeatMilliseconds
             for peer in progress where peer.node != id {
+                // Beyond `match`, the follower may hold conflicting entries, which it must not
+                // commit.
                 let known =
                     Mutation.isOn(.heartbeatCommitsUnmatched) ? commit : min(commit, peer.match)
                 let heartbeat = RaftMessage.Heartbeat(
@@ -259,6 +262,7 @@ extension RaftNode {
             let didAdvance = progress[slot].matched(index)
             switch progress[slot].state {
             case .probe: progress[slot].becomeReplicate()
+            // The follower can continue from the log on disk, so stop waiting for the snapshot.
             case .snapshot where index.next >= log.firstOnDisk: progress[slot].becomeReplicate()
             case .snapshot, .replicate: break
             }

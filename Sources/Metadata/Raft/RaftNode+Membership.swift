@@ -75,6 +75,7 @@ extension RaftNode {
     /// waiting for an election timeout, it sends `timeoutNow` to the fully caught-up voter that
     /// acknowledged last.
     mutating func stepDownAfterRemoval(now: UInt64) {
+        // Tell the followers that the removal is committed while this node still leads.
         isHeartbeatWanted = true
         sendAll(now: now)
         let successor = progress.filter { $0.isVoter && $0.match == log.last.index }

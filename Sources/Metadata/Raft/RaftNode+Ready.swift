@@ -82,10 +82,10 @@ extension RaftNode {
         handedOutBytes += bytes
     }
 
-    /// Queues a message for the next ready.
+    /// Queues a message for the next `ready(now:)`.
     ///
-    /// - Parameter needsPersist: The message reports a vote or stored entries, so it may be sent only
-    ///   once they are durable.
+    /// - Parameter needsPersist: The message reports a vote or stored entries, so it may be sent
+    ///   only once they are durable.
     mutating func send(
         _ kind: RaftMessage.Kind, to node: NodeID, term: Term? = nil, needsPersist: Bool = false
     ) {

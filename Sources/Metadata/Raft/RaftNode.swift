@@ -22,6 +22,7 @@ package struct RaftNode: Hashable, Sendable {
     var memberships: MembershipHistory
     /// The last entry handed out for writing. At least `durable`.
     var written: LogIndex
+    /// The last entry that the caller has reported durable.
     var durable: LogIndex
     var pendingWrites: Deque<PendingWrite> = []
     var nextWrite: UInt64 = 1
@@ -44,6 +45,7 @@ package struct RaftNode: Hashable, Sendable {
     // State of every role.
     package internal(set) var role = RaftRole.follower
     package internal(set) var leader: NodeID?
+    /// The seed for the next randomized election timeout.
     var randomState: UInt64
     var electionDeadline: UInt64 = 0
     /// When the last message from a leader arrived. It is kept across terms, because that leader's
@@ -78,9 +80,9 @@ package struct RaftNode: Hashable, Sendable {
     /// The index of the leader's first entry in its term.
     var termStart = LogIndex.zero
     var heartbeatDue: UInt64 = 0
-    /// The next ready should check whether any follower can be sent entries.
+    /// The next `ready(now:)` should check whether any follower can be sent entries.
     var isAppendWanted = false
-    /// The next ready should send heartbeats to all members.
+    /// The next `ready(now:)` should send heartbeats to all members.
     var isHeartbeatWanted = false
     /// Pending reads need a new round of heartbeats.
     var isRoundWanted = false
@@ -132,6 +134,7 @@ package struct RaftNode: Hashable, Sendable {
         outbox.softStateSent = softState
         log.evict(through: applied, bytesMax: configuration.tailBytesMax)
         resetElectionDeadline(now: now.milliseconds)
+        // A sole voter has no leader to wait for, so it campaigns at the first tick.
         if memberships.current.voters == [id] { electionDeadline = now.milliseconds }
     }
 
@@ -161,7 +164,7 @@ package struct RaftNode: Hashable, Sendable {
         var isSent = false
     }
 
-    /// Output that is collected for the next ready.
+    /// Output that is collected for the next `ready(now:)`.
     struct Outbox: Hashable, Sendable {
         var messagesNow: [RaftMessage] = []
         var messagesAfterPersist: [RaftMessage] = []
@@ -241,6 +244,7 @@ extension RaftNode {
         RaftReady.SoftState(role: role, leader: leader, term: term)
     }
 
+    /// The leader to which a refused request is redirected; never this node itself.
     var leaderHint: NodeID? { leader == id ? nil : leader }
 }
 

@@ -2,7 +2,8 @@ import Core
 import Raft
 
 /// One change to one Raft group's log, and its encoding on disk. A record (``RecordHeader``) holds
-/// a sequence of items, which recovery replays in order. Little-endian.
+/// a sequence of items, which recovery replays in order. A *mark* is the position up to which the
+/// group's log is compacted. Little-endian.
 ///
 /// | offset | bytes | field    |                                                               |
 /// |-------:|------:|----------|---------------------------------------------------------------|

@@ -107,13 +107,16 @@ struct LogRecovery {
 
     /// Removes a segment without a valid first record, if a power cut interrupted its creation.
     /// That is so only if it is the last segment, nothing in it was ever durable, and the previous
-    /// one is not closed yet (closing follows creation). Anything else is corruption.
+    /// one is not yet truncated to its last record, which happens only after the creation. Anything
+    /// else is corruption.
     private func discard(
         _ number: UInt32, _ reader: inout SegmentReader, isLast: Bool
     ) throws(RaftLogError) {
         let name = Segment.name(number)
         let before = segments.last
         let sizeBefore = try attempt { () throws(DiskError) in try before?.file.size() }
+        // A segment is removed only once its successor is durable. So a segment other than number 1
+        // that has no predecessor on disk was once valid.
         let isFirst = number == 1 || before != nil
         guard isLast, isFirst, sizeBefore == nil || sizeBefore != before?.end else {
             throw .corrupt(file: name, offset: 0, what: "corrupt segment header")
@@ -127,6 +130,7 @@ struct LogRecovery {
 
     // MARK: Items
 
+    /// Applies the record's items to `groups`, after the first `skipped` bytes of its payload.
     private mutating func replay(
         _ record: SegmentReader.Record, number: UInt32, from skipped: Int
     ) throws(RaftLogError) {
@@ -151,7 +155,8 @@ struct LogRecovery {
         }
     }
 
-    /// - Returns: `false` for an entry of an unknown group, or one at or before its group's mark.
+    /// - Returns: `false` for an entry of an unknown group, or one at or before its group's mark
+    ///   (the position up to which the group's log is compacted).
     private mutating func replay(
         _ item: LogItem, segment: UInt32, offset: Int, bytes: Int
     ) -> Bool {
@@ -171,8 +176,9 @@ struct LogRecovery {
             let place = EntryLocation(
                 term: entry.term, segment: segment, offset: UInt32(offset), bytes: UInt32(bytes))
             if groups.values[slot].append(entry, at: place) { return true }
-            // The preceding entries may have been in a removed segment. A later mark must then
-            // cover the gap, which `checkGroups` verifies.
+            // A gap is not corruption yet: the missing entries may have been compacted, and their
+            // segment removed. The mark of that compaction then comes later in the log and covers
+            // the gap, which `checkGroups` verifies.
             groups.values[slot].skip(to: entry.index)
             return groups.values[slot].append(entry, at: place)
         }

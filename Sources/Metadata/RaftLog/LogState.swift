@@ -12,8 +12,10 @@ package struct RaftLogMetrics: Hashable, Sendable {
 }
 
 /// The implementation of ``RaftLog``: it appends records to preallocated segment files, indexes
-/// each group's entries in memory, and removes segments that hold no live entry. Not thread-safe;
-/// ``RaftLog`` adds the lock.
+/// each Raft group's entries in memory, and removes segments that hold no live entry. An entry is
+/// *live* if it is after its group's *mark*, the position up to which that log is compacted.
+///
+/// Not thread-safe; ``RaftLog`` adds the lock.
 struct LogState {
     private let disk: any LogDisk
     private let segmentBytes: Int
@@ -31,7 +33,7 @@ struct LogState {
     /// The record being built.
     private var builder = RecordBuilder()
     /// The items in `builder` with their byte ranges, to be applied to `groups` once it is written.
-    private var pending: [(item: LogItem, place: Range<Int>)] = []
+    private var pending: [(item: LogItem, span: Range<Int>)] = []
 
     mutating func close() {
         segments = []
@@ -63,7 +65,7 @@ struct LogState {
     private var current: Segment { segments[segments.count - 1] }
 
     /// Records never fill a segment completely, so recovery can tell that a file which ends exactly
-    /// at its last record was closed.
+    /// at its last record was truncated there when the next segment began.
     private var usableBytes: Int { segmentBytes - RecordHeader.byteCount }
 
     // MARK: Writing
@@ -108,6 +110,7 @@ struct LogState {
 
     private mutating func writeRecord() throws(RaftLogError) {
         let hasEntries = pending.contains { if case .entry = $0.item { true } else { false } }
+        // Entries may not use the end of a segment, so that marks still fit when the disk is full.
         let reserve = hasEntries ? RaftLogLimits.reserveBytes(segmentBytes: segmentBytes) : 0
         if current.end + builder.recordBytes > usableBytes - reserve { try beginSegment() }
         let segment = current
@@ -120,7 +123,7 @@ struct LogState {
             if error.isFull { throw .full }
             throw poison(error)
         }
-        for (item, place) in pending { applyWritten(item, place, in: segment) }
+        for (item, span) in pending { applyWritten(item, span, in: segment) }
         segments[segments.count - 1].end += record.count
         itemCount += pending.count
         metrics.recordCount += 1
@@ -130,13 +133,13 @@ struct LogState {
     }
 
     /// Applies an item that was just written to the in-memory state of its group.
-    private mutating func applyWritten(_ item: LogItem, _ place: Range<Int>, in segment: Segment) {
+    private mutating func applyWritten(_ item: LogItem, _ span: Range<Int>, in segment: Segment) {
         switch item {
         case .entry(let range, let entry):
             metrics.entryCount += 1
             let place = EntryLocation(
                 term: entry.term, segment: segment.number,
-                offset: UInt32(segment.end + place.lowerBound), bytes: UInt32(place.count))
+                offset: UInt32(segment.end + span.lowerBound), bytes: UInt32(span.count))
             let isAppended = groups[range]?.append(entry, at: place) ?? false
             precondition(isAppended, "checked before")
         case .hardState(let range, let state): groups[range]?.set(state)

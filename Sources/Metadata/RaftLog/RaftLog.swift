@@ -7,7 +7,8 @@ import Synchronization
 package struct GroupWrite: Hashable, Sendable {
     package var range: RangeID
     package var hardState: HardState?
-    /// Contiguous. The first index must be above the group's mark, and at most its last index + 1.
+    /// Contiguous. The first index must be above the group's compaction point, and at most its last
+    /// index + 1.
     package var entries: [RaftEntry]
 
     package init(range: RangeID, hardState: HardState? = nil, entries: [RaftEntry] = []) {
@@ -195,7 +196,7 @@ package final class RaftLog: Sendable {
         }
     }
 
-    /// The term at `index`; `nil` unless that is a live entry or the group's mark.
+    /// The term at `index`; `nil` before the group's mark and beyond its last entry.
     package func term(_ range: RangeID, at index: LogIndex) -> Term? {
         state.withLock { $0.groups[range]?.term(at: index) }
     }
@@ -205,7 +206,7 @@ package final class RaftLog: Sendable {
         state.withLock { $0.groups[range]?.membership(at: index) }
     }
 
-    /// The group to checkpoint so that the oldest segment can be removed; `nil` if only the current
+    /// The group to compact so that the oldest segment can be removed; `nil` if only the current
     /// segment is needed.
     package var pin: Pin? {
         state.withLock { state in

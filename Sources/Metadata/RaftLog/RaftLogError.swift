@@ -5,7 +5,8 @@ import Raft
 /// The errors of ``RaftLog``, each with the response that it requires from the caller.
 package enum RaftLogError: Error, Hashable, Sendable {
     /// No free space for another segment; what the failed call wrote so far is harmless. The caller
-    /// truncates groups (which needs no new segment), then repeats the whole call.
+    /// compacts the groups' logs with `truncate` (which needs no new segment), then repeats the
+    /// whole call.
     case full
     /// Data that was once durable has changed. The node does not start: its log is lost, and it
     /// rejoins as a new member.
@@ -17,7 +18,7 @@ package enum RaftLogError: Error, Hashable, Sendable {
     case failed(DiskError)
     /// An earlier call failed. Handled like ``failed(_:)``.
     case poisoned
-    /// The entries were truncated; the first that remains is `first`. The caller sends a snapshot.
+    /// The entries were compacted; the first that remains is `first`. The caller sends a snapshot.
     case compacted(RangeID, first: LogIndex)
 }
 

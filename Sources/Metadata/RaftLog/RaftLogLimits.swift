@@ -15,8 +15,8 @@ package enum RaftLogLimits {
     package static let segmentBytesMax = 1 << 30
     /// Items are batched into one record up to about this size; a single item may exceed it.
     package static var recordBytesTarget: Int { ProcessOverrides.limit(1 << 20, tight: 256) }
-    /// The most groups on one node: the data ranges and the system range. All their hard states and
-    /// marks must fit in the first record of a segment.
+    /// The most Raft groups on one node: one for each range of the catalogue. All their hard states
+    /// and marks (compaction points) must fit in the first record of a segment.
     package static let groupCountMax = 257
     /// The greatest term or index that decoding accepts.
     static let numberMax: UInt64 = 1 << 62
@@ -42,8 +42,8 @@ package enum RaftLogLimits {
             "the groups' states fit a segment")
     }
 
-    /// Space at the end of a segment that entries may not use. It lets marks (compaction points),
-    /// which free older segments, be written when the disk has no space for another segment.
+    /// Space at the end of a segment that entries may not use. It lets marks, which free older
+    /// segments, be written when the disk has no space for another segment.
     static func reserveBytes(segmentBytes: Int) -> Int {
         max(segmentBytes < smallDiskSegmentBytes ? 4 << 10 : 256 << 10, segmentBytes / 256)
     }

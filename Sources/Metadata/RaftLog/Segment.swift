@@ -38,13 +38,17 @@ struct Segment {
     }
 }
 
-/// The start of the payload of a segment's first record. Items with each group's hard state and
-/// mark follow, so that older segments are not needed for those. Little-endian.
+/// The start of the payload of a segment's first record. Items with each Raft group's hard state
+/// and mark (the position up to which its log is compacted) follow, so that older segments are not
+/// needed for those. Little-endian.
 ///
-/// | offset | bytes | field          |                                       |
-/// |-------:|------:|----------------|---------------------------------------|
-/// |      0 |     4 | number         | as in the file's name                 |
-/// |      4 |     4 | end before     | where the segment before ends; 0 for the first |
+/// | offset | bytes | field       |                                                               |
+/// |-------:|------:|-------------|---------------------------------------------------------------|
+/// |      0 |     4 | number      | as in the file's name                                         |
+/// |      4 |     4 | previousEnd | where the previous segment's records end; 0 for the first one |
+///
+/// Recovery compares `previousEnd` with the records that it finds, to detect a damaged end of the
+/// previous segment.
 struct SegmentHead: Hashable {
     static let byteCount = 8
     var number: UInt32
@@ -86,6 +90,8 @@ struct SegmentReader {
         }
     }
 
+    /// Reads the record at `offset`. Pass a `salt` of `nil` while the segment's salt is unknown.
+    ///
     /// - Returns: `nil` unless a whole record with a matching checksum begins at `offset`.
     mutating func record(at offset: Int, salt: UInt64?) throws(DiskError) -> Record? {
         let start = try load(offset, count: RecordHeader.byteCount)

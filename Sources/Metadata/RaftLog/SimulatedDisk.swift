@@ -17,6 +17,7 @@ package final class SimulatedDisk: LogDisk {
 
     fileprivate struct State {
         var files: [Int: File] = [:]
+        /// The directory, as reads see it and as last synced. The values are keys of `files`.
         var names: [String: Int] = [:]
         var durableNames: [String: Int] = [:]
         var nextFile = 0

@@ -63,6 +63,8 @@ extension DNSAnswer {
     private static func ending(
         _ reply: DNSReply, at name: DNSName, _ question: DNSQuestion, _ ttl: Duration
     ) -> DNSAnswer {
+        // NOERROR without an authority section: the server stopped at the alias, and says nothing
+        // about its target.
         if name != question.name, reply.code == 0, reply.authorities.isEmpty {
             return .alias(name, ttl: bounded(ttl))
         }

@@ -6,6 +6,7 @@ struct DNSReader {
 
     init(bytes: [UInt8]) { self.bytes = bytes }
 
+    /// Reads a big-endian 16-bit field.
     mutating func number() -> UInt16? {
         guard let part = take(2) else { return nil }
         return UInt16(part[part.startIndex]) << 8 | UInt16(part[part.startIndex + 1])

@@ -16,8 +16,8 @@ package final class DNSResolver: Sendable {
 
     /// - Parameters:
     ///   - settings: With `nil`, /etc/resolv.conf is read for every lookup.
-    ///   - makeQueryID: Returns a random query id. The id and the source port are all that a spoofer has
-    ///     to guess.
+    ///   - makeQueryID: Returns a random query id. The id and the source port are all that a
+    ///     spoofer has to guess.
     package init(
         settings: ResolverSettings?, transport: any DNSTransport, clocks: any Clocks,
         makeQueryID: @escaping @Sendable () -> UInt16 = { UInt16.random(in: 0...UInt16.max) }
