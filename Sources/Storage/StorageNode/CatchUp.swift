@@ -8,9 +8,10 @@ import Placement
 import Synchronization
 import Wire
 
-/// The storage node's part of `/ready?redundancy`. Once per process, it fetches the copies that the
-/// node missed while it was down, and reports what it is still waiting for. The first readiness
-/// request starts the work.
+/// The storage node's part of `/ready?redundancy`, the health check that a rolling restart waits
+/// for before it stops the next node. Once per process, it fetches the copies that the node missed
+/// while it was down, and reports what it is still waiting for. The first such request starts the
+/// work.
 package final class CatchUp: Sendable {
     /// Time for gateways to learn that the node is up and to connect. Until then, writes skip it.
     private static let reconnectPause = Duration.seconds(2)
@@ -27,7 +28,9 @@ package final class CatchUp: Sendable {
     private var me: NodeID { node.configuration.node }
     private var clocks: any Clocks { node.dependencies.clocks }
 
-    /// Returns what a ready node is still waiting for, or `nil` once it has caught up.
+    /// Returns what a node that already serves requests is still waiting for, or `nil` once it has
+    /// caught up. The first call lets ``run()`` begin. The only storage node of a cluster has
+    /// nothing to catch up with.
     package func blocker() -> String? {
         if node.map.nodes(of: .storage).map(\.id) == [me] { return nil }
         requests.continuation.yield()
@@ -49,6 +52,7 @@ package final class CatchUp: Sendable {
 
     private func report(_ blocker: String?) { pending.withLock { $0 = blocker } }
 
+    /// Waits until the node can serve requests and `blocker` returns `nil`.
     private func wait(for blocker: (ClusterState) -> String?) async throws {
         while let reason = await node.unreadiness() ?? blocker(node.follower.state) {
             report(reason)
@@ -96,9 +100,10 @@ package final class CatchUp: Sendable {
                 budget: node.repairBudget, clocks: clocks, logger: node.dependencies.logger))
     }
 
-    /// The copies are here, but `dstnode status` counts them as missing until the coordinators have
-    /// verified them, which needs every replica node. The wait is bounded because the queues also
-    /// hold the repairs of other nodes and of new writes.
+    /// Waits for the coordinators' repair queues to empty. The copies are here, but `dstnode
+    /// status` counts them as missing until the coordinators have verified them, which needs every
+    /// replica node. The wait is bounded because the queues also hold the repairs of other nodes
+    /// and of new writes.
     private func waitForRepairQueues() async throws {
         // Older coordinators refuse the request from a storage node.
         guard node.map.featureVersion >= FeatureVersion.interoperability else { return }
@@ -111,6 +116,8 @@ package final class CatchUp: Sendable {
         }
     }
 
+    /// Whether the repair queue of every catalogue range is empty, apart from chunks that no node
+    /// could supply (`noSource`).
     private func areQueuesEmpty() async -> Bool {
         let state = node.follower.state
         let pool = node.dependencies.pool

@@ -2,10 +2,12 @@ import ClusterView
 import Core
 import Messages
 
-/// Fetches the chunks that other replica nodes have and this node lacks, for ``CatchUp``.
+/// Fetches the chunks that other replica nodes have and this node lacks, for a node that catches up
+/// after a restart (``CatchUp``).
 ///
-/// Unlike ``MissingChunks``, it does not pause, and waits neither for moves nor for nodes that are
-/// down. Each partition is listed once, so new writes do not prolong it.
+/// Unlike the scheduled comparison (``MissingChunks``), it does not pause, and waits neither for
+/// partition moves nor for nodes that are down. Each partition is listed once, so new writes do not
+/// prolong it.
 struct CatchUpPass: Sendable {
     struct Outcome: Sendable {
         /// Partitions to compare again.
@@ -71,12 +73,14 @@ struct CatchUpPass: Sendable {
             case .partial: partial += 1
             case .failed: unreadable += 1
             case .unreachable(let node):
-                // Retrying does not help if a fragment depends on a node that the catch-up does not
-                // wait for.
+                // The catch-up does not wait for nodes that are down, so a fragment that depends on
+                // one is skipped instead of retried.
                 if partition.profile != nil, !awaited.contains(node) { unreadable += 1 }
             case .refused(let status, _): isFull = isFull || status == .full
             }
         }
+        // A full disk ends the partition too, because a retry would not help. `partial` chunks (too
+        // few fragments, but no sign of a loss) count as neither copied nor skipped.
         guard isFull || copied + partial + unreadable == missing.count else {
             return Outcome(incomplete: [partition], copiedCount: copied)
         }

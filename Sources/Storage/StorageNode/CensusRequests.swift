@@ -34,6 +34,8 @@ final class CensusRequests: Sendable {
         }
     }
 
+    /// Records that the leader has accepted the requests in the last heartbeat. A request made
+    /// since that heartbeat was built stays pending.
     func noteAccepted() {
         state.withLock {
             $0.accepted = $0.sent

@@ -11,7 +11,8 @@ struct ChunkChecksum {
     /// trailer.
     private var trailer: [UInt8] = []
 
-    /// - Parameter isExpected: `false` passes all bytes through.
+    /// - Parameter isExpected: Whether the gateway announced a checksum. If not, all bytes belong
+    ///   to the chunk.
     init(chunkBytes: Int, isExpected: Bool) {
         self.isExpected = isExpected
         bytesLeft = chunkBytes

@@ -10,7 +10,8 @@ struct ChunkInventory: Sendable {
     let store: ChunkStore
     let clocks: any Clocks
 
-    /// Reports for each chunk whether it is present, absent or deleted, and the slot of a fragment.
+    /// Reports for each chunk whether it is present, absent or deleted, and for an erasure-coded
+    /// one the slot (position) of the fragment that is here.
     func probe(_ request: ProtoProbeChunksRequest) async throws -> ProtoProbeChunksReply {
         let chunks = try Self.ids(request.chunks, atMost: StorageNodeLimits.chunksPerProbe)
         // The lifecycle job sends an empty probe to read this node's clock, which must not wait for
@@ -63,7 +64,8 @@ struct ChunkInventory: Sendable {
         }
     }
 
-    /// An id begins with its partition, so the partitions in order give the ids in order.
+    /// Lists a page of chunk ids. An id begins with its partition, so the partitions in order give
+    /// the ids in order.
     private func list(after: ChunkID?) async throws(ChunkStoreError) -> ProtoChunkOwnersReply {
         try await store.onReadThread { () throws(ChunkStoreError) in
             var reply = ProtoChunkOwnersReply.with { $0.status = .done }

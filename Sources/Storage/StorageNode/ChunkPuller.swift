@@ -14,6 +14,7 @@ import Wire
 /// of an erasure-coded one.
 package struct ChunkPuller: Sendable {
     let store: ChunkStore
+    /// Has this node's cluster map, and tracks the writes in flight.
     let gate: WriteGate
     let pool: WirePool
     let clocks: any Clocks
@@ -21,6 +22,8 @@ package struct ChunkPuller: Sendable {
     /// Limits the concurrent transfers of all requests together.
     let slots: CopySlots
     let budget: RepairBudget
+    /// The chunks that moves have recently written or verified, which a repeated pull need not
+    /// read.
     let readBack: ReadBackChunks
 
     /// - Parameter budget: `nil` means no rate limit.
@@ -104,8 +107,9 @@ package struct ChunkPuller: Sendable {
         }
     }
 
-    /// Returns the chunks that are absent here, or whose fragment here is of a slot that the map
-    /// does not assign to this node.
+    /// Returns the chunks that are absent here. An erasure-coded chunk also counts if its fragment
+    /// here is of a slot (position) that the map does not assign to this node, because the assigned
+    /// fragment is then missing.
     ///
     /// - Returns: `nil` if the store is overloaded, closed or has failed.
     func missing(among chunks: [ChunkID]) async -> [ChunkID]? {
@@ -192,6 +196,7 @@ package struct ChunkPuller: Sendable {
         }
         var unreachableSource: NodeID?
         for (index, source) in sources.enumerated() {
+            // Once all other sources have failed, the last one gets the priority of a last copy.
             let untried = Redundancy(of: chunk, available: sources.count - index)
             let transfer = ChunkTransfer(
                 store: store, pool: pool, budget: budget, logger: logger, chunk: chunk,
@@ -213,6 +218,7 @@ package struct ChunkPuller: Sendable {
         case refused(ProtoChunkStatus, String)
     }
 
+    /// - Parameter verifying: Reads all blocks and checks them. Otherwise a valid header is enough.
     func checkLocalCopy(
         _ chunk: ChunkID, _ kind: RepairPacer.Class, verifying: Bool
     ) async -> LocalCopy {
@@ -263,7 +269,8 @@ package struct ChunkPuller: Sendable {
         guard let partition = PartitionID(rawValue: UInt16(clamping: request.partition)) else {
             throw WireFailure(.badRequest, "there is no partition \(request.partition)")
         }
-        // Wait for any drop in flight of the strays that this node has of the partition.
+        // The partition may have been here before, and its leftover copies may be being dropped.
+        // Wait for that, so that the response does not confirm a copy that is about to vanish.
         let isFenced = await gate.fence(
             partition, at: Epoch(rawValue: request.epoch), atMost: StorageNodeLimits.fenceWait)
         guard isFenced else {
@@ -313,6 +320,8 @@ package struct ChunkPuller: Sendable {
         return reply
     }
 
+    /// Pulls the chunks of a move, given the source nodes of each. A copy that was already here is
+    /// reported as `settled`, not as `present`.
     func copyAll(_ replicaNodes: [ChunkID: [NodeID]]) async -> [ChunkID: Outcome] {
         let chunks = Self.fewestSourcesFirst(replicaNodes)
         budget.count { $0.pullChunks += chunks.count }

@@ -32,9 +32,12 @@ enum ChunkReceiver {
     struct Announcement: Sendable {
         let chunk: ChunkID
         let bytes: Int
+        /// The encrypted record of the object that the chunk belongs to, which is stored with it.
         let owner: [UInt8]
         let fragment: FragmentInfo?
+        /// The version of the gateway's cluster map.
         let epoch: Epoch
+        /// Whether a CRC-32C follows the chunk's bytes.
         let isChecksummed: Bool
         let logger: Logger
 
@@ -230,6 +233,7 @@ private final class LargeWrite: Sendable {
             let begun = try store.beginWrite(
                 announced.chunk, bytes: announced.bytes, owner: announced.owner,
                 fragment: announced.fragment, pages: pages)
+            // `nil` means that the chunk is already stored.
             guard let begun else { return responder.respond(.success(.known)) }
             write.withLock { $0 = begun }
             // Return the first flow-control credit only now, so that the sender still has its bytes
@@ -259,6 +263,7 @@ private final class LargeWrite: Sendable {
         let result = checksum.withLock { $0.payload(of: bytes) }.withUnsafeReadableBytes { raw in
             Result { () throws(ChunkStoreError) in try pages.append(raw) }
         }
+        // A disk job must flush a window that was filled (`true`), or report the error.
         let needsJob = result != .success(false)
         returnCredit { $0.received(bytes.readableBytes, startsFlush: needsJob) }
         guard needsJob else { return }

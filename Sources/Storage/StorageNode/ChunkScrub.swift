@@ -7,10 +7,11 @@ import SQLite
 /// The scrub: reads every local copy in id order, verifies its checksums and has corrupt ones
 /// replaced. It finds corruption in rarely read chunks while their other copies are still good.
 ///
-/// A scheduled round is spread over ``StorageNode/CheckSchedule/scrubInterval``; a requested one runs at
-/// ``StorageNode/CheckSchedule/scrubBytesPerSecond``. Both read a piece of one chunk at a time.
+/// A scheduled round is spread over `SCRUB_INTERVAL`; one that an operator has requested runs at
+/// `SCRUB_RATE` bytes per second. Both read a piece of one chunk at a time.
 struct ChunkScrub: Sendable {
     let store: ChunkStore
+    /// Replaces corrupt copies with good ones from other nodes.
     let corrupt: CorruptChunks
     let schedule: StorageNode.CheckSchedule
     let progress: ScrubProgress
@@ -83,6 +84,7 @@ struct ChunkScrub: Sendable {
             ])
     }
 
+    /// Verifies the pages of the chunk index (a SQLite file), at the scrub's highest rate.
     private func verifyIndex() async throws {
         let step = StorageNodeLimits.indexPagesPerStep
         let pause =

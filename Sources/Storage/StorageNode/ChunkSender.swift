@@ -26,6 +26,11 @@ enum ChunkSender {
         }
     }
 
+    /// Serves the read from the event loop, if the page cache allows. A large read is served there
+    /// only without its CRC check, which the gateway must have waived (`verifiesTags`): it verifies
+    /// the blocks' authentication tags when it decrypts them.
+    ///
+    /// - Parameter mayBeLarge: `false` leaves large reads to the direct connection.
     /// - Returns: `false` if the read must go to a disk thread instead.
     private static func sendCached(
         _ call: ServerCall, _ request: ProtoReadChunkRequest, _ chunk: ChunkID,
@@ -76,7 +81,8 @@ enum ChunkSender {
         }
     }
 
-    /// Refuses a request for a fragment slot other than the one stored here.
+    /// Refuses a request for an erasure-coded fragment whose slot (position) is not the one stored
+    /// here.
     ///
     /// - Returns: Whether the request was refused.
     static func refuseOtherSlot(
@@ -124,7 +130,8 @@ enum ChunkSender {
         return first..<first + count
     }
 
-    /// The response header. It carries the owner record only if the whole chunk is read.
+    /// The response header. It carries the owner record (the encrypted note of the object that the
+    /// chunk belongs to) only if the whole chunk is read.
     static func head(_ reader: ChunkReader, isWhole: Bool) -> ProtoReadChunkReply {
         .with {
             $0.status = .done

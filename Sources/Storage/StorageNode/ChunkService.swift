@@ -11,10 +11,13 @@ import Wire
 /// store's threads.
 package struct ChunkService: WireService {
     let store: ChunkStore
+    /// Has the cluster map, and admits writes according to it.
     let gate: WriteGate
+    /// Copies chunks from other storage nodes to this one.
     let puller: ChunkPuller
     let logger: Logger
-    /// `nil` without `DIRECT_READS`.
+    /// Separate connections to gateways, over which large reads go straight from the file. `nil`
+    /// without `DIRECT_READS`.
     var direct: DirectSessions?
 
     package static let methods: [Method] = [
@@ -72,8 +75,9 @@ package struct ChunkService: WireService {
 
     private func delete(_ call: ServerCall) {
         do throws(WireFailure) {
-            // A hold pauses background deletion. Gateways are exempt: they discard only their own
-            // uncommitted chunks, which does not depend on the catalogue's state.
+            // A hold is a cluster-wide pause of background deletion, for when the catalogue may be
+            // an older copy. Gateways are exempt: they discard only their own uncommitted chunks,
+            // which does not depend on the catalogue's state.
             if call.peer.role != .gateway, gate.map.hold.isSet {
                 throw WireFailure(.unavailable, "the cluster is on hold")
             }
@@ -99,6 +103,8 @@ package struct ChunkService: WireService {
         }
     }
 
+    /// Handles `chunk.list`. A move sets `atEpoch`: the listing then waits until this node's map
+    /// has reached that epoch and earlier writes have ended, so that it misses no chunk.
     private func list(_ request: ProtoListChunksRequest) async throws -> ProtoListChunksReply {
         guard let partition = PartitionID(rawValue: UInt16(clamping: request.partition)) else {
             throw WireFailure(.badRequest, "there is no partition \(request.partition)")

@@ -10,10 +10,11 @@ import Synchronization
 /// left by gateways that crashed between writing and committing, by commits with an unknown
 /// outcome, and by discard requests that were lost. It runs slowly and in bounded memory.
 ///
-/// A chunk is deleted only if the leader of every range has confirmed that the range does not
-/// reference it and never will (decision 7). A leader can guarantee that for chunks created before
-/// its *sweep fence*, a time before which it accepts no chunk in a commit. Each replica node sweeps
-/// independently; meanwhile, tombstones keep repair from recreating a deleted copy.
+/// A chunk is deleted only if the leader of every range (a Raft group with a part of the catalogue)
+/// has confirmed that the range does not reference it and never will (decision 7). A leader can
+/// guarantee that for chunks created before its *sweep fence*, a time before which it accepts no
+/// chunk in a commit. Each replica node sweeps independently; meanwhile, tombstones keep repair
+/// from recreating a deleted copy.
 ///
 /// The catalogue may be damaged, so the chunks stay readable until every range has then passed an
 /// integrity check and has been asked again (decision 61).
@@ -36,18 +37,23 @@ struct ChunkSweep: Sendable {
     let me: NodeID
     let store: ChunkStore
     let sweepClient: any SweepQuerying
+    /// Asks other replica nodes which chunks they have deleted. Those do not count towards the
+    /// brake.
     let probe: any TombstoneProbing
     let map: @Sendable () -> ClusterState
     /// Whether the leader has confirmed ``map`` within the last seconds.
     let isFresh: @Sendable () -> Bool
+    /// The pause between rounds.
     let pause: Duration
     let swept: ChunkCount
     let lastCount: LastSweepCount
     let clocks: any Clocks
     let logger: Logger
     var examined = ChunkCount()
+    /// The most unreferenced chunks that a round keeps in memory.
     var rememberedMax = StorageNodeLimits.sweepRememberedMax
 
+    /// - Parameter age: `SWEEP_AGE`, the age from which an unreferenced chunk may be deleted.
     static func pause(age: Duration) -> Duration {
         min(max(age / 4, StorageNodeLimits.sweepPauseMin), StorageNodeLimits.sweepPauseMax)
     }
@@ -97,6 +103,7 @@ struct ChunkSweep: Sendable {
         for first in stride(from: 0, to: found.count, by: StorageNodeLimits.sweepBatch) {
             if first > 0 { try await clocks.sleep(for: StorageNodeLimits.sweepBatchPause) }
             let batch = Array(found[first...].prefix(StorageNodeLimits.sweepBatch))
+            // Ask again, because the first responses came before the integrity checks.
             try await delete(unreferenced(batch, since: start), since: start)
         }
     }
@@ -141,7 +148,8 @@ struct ChunkSweep: Sendable {
                 unprobed = []
             }
         }
-        // The usual round finds few, and asks no other node.
+        // Probe the last chunks for tombstones only if that could release the brake. The usual
+        // round finds few, and asks no other node.
         if brake.isEngaged {
             brake.unexplainedCount -= await tombstones.count(among: unprobed, in: map())
         }
@@ -223,7 +231,8 @@ struct ChunkSweep: Sendable {
             metadata: ["count": "\(chunks.count)", "first": "\(first)"])
     }
 
-    /// Abandons the round if the catalogue was restored or put on hold since it began.
+    /// Abandons the round if the cluster was put on hold since it began, or has continued from an
+    /// older catalogue, which changes its `timeline`.
     private func checkCatalogue(since start: ClusterState) throws(Interruption) {
         let now = map()
         guard now.timeline == start.timeline else { throw .timeline }
@@ -286,7 +295,8 @@ struct SweepClient: SweepQuerying {
         request.timeMs = clocks.wall.milliseconds
         let reply = try await client.sweep(
             request, deadline: client.now + StorageNodeLimits.sweepDeadline)
-        // A leader of an older release, which does not consult a witness, sends no range count.
+        // A leader of an older release sends no range count. Its response cannot be trusted,
+        // because no second catalogue replica (a witness) has confirmed it.
         guard reply.rangeCount > 0 else { throw ChunkSweep.Interruption.unconfirmed }
         return reply
     }

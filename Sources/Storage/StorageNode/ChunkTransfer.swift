@@ -15,6 +15,7 @@ struct ChunkTransfer: Sendable {
     let budget: RepairBudget
     let logger: Logger
     let chunk: ChunkID
+    /// The transfer's priority in the repair budget.
     let kind: RepairPacer.Class
     /// Whether the transfer replaces a corrupt local copy.
     let replacing: Bool
@@ -141,6 +142,9 @@ extension ChunkStore {
     }
 
     /// Begins to write a copy that is received from another storage node.
+    ///
+    /// - Parameter owner: The encrypted record of the object that the chunk belongs to.
+    /// - Returns: `nil` if the copy is already stored.
     func beginCopy(
         _ chunk: ChunkID, bytes: Int, owner: [UInt8], fragment: FragmentInfo? = nil, replacing: Bool
     ) throws(ChunkStoreError) -> ChunkWrite? {

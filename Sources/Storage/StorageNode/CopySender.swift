@@ -35,6 +35,7 @@ struct CopySender: Sendable {
                 total, request.isLastCopy ? .lastCopy : .other, within: limit)
             defer { budget.release(reservation) }
             var head = ChunkSender.head(reader, isWhole: blocks.count == reader.blockCount)
+            // `throttleMs` is how long the budget delays the last byte.
             head.throttleMs = budget.milliseconds(until: 1, of: reservation)
             // Announce a delay at once, or the destination would mistake it for a stall.
             if head.throttleMs > 0 {

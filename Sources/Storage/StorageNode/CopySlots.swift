@@ -19,7 +19,7 @@ package final class CopySlots: Sendable {
     /// Kept here because, like the slots, it is shared by all of a node's pullers.
     let fragmentExchanges = FragmentExchanges()
 
-    /// - Parameter divisor: Lowers the limits, for a process with many disks.
+    /// - Parameter divisor: Lowers the limits, for a process with many disks or little memory.
     package init(divisor: Int = 1) {
         other = Mutex(Pool(count: max(1, CopyLimits.copiesAtOnce / divisor)))
         lastCopy = Mutex(Pool(count: max(1, CopyLimits.lastCopySlots / divisor)))
@@ -66,8 +66,9 @@ package final class CopySlots: Sendable {
     }
 }
 
-/// The chunks for which this node is replacing a good fragment of another slot with that of its
-/// own. It first makes the other slot's owner pull, which may cause further pulls. A second pull of
+/// The erasure-coded chunks for which this node is exchanging fragments: it has a good fragment of
+/// one position, but the map assigns it another. Before it overwrites the fragment, it makes the
+/// node assigned to that position pull its own, which may cause further pulls. A second pull of
 /// such a chunk here fails at once, so the chain visits no node twice, and no node relies on a
 /// fragment that is about to be overwritten.
 final class FragmentExchanges: Sendable {

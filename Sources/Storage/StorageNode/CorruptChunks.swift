@@ -6,8 +6,8 @@ import Messages
 import Placement
 
 /// The background job that replaces corrupt local copies with good ones from the other replica
-/// nodes, whether a client's read, a repair or the scrub found them. The list of corrupt copies
-/// survives restarts.
+/// nodes, whether a client's read, a repair or the scrub (the periodic verification of all copies)
+/// found them. The list of corrupt copies survives restarts.
 ///
 /// If no node can replace a copy, the job requests a census (the coordinators' check of all
 /// referenced chunks), which takes over reporting it. The copy is still retried occasionally.
@@ -15,8 +15,8 @@ struct CorruptChunks: Sendable {
     enum Outcome {
         /// A good copy is here now, or this node no longer needs one.
         case replaced
-        /// Every other replica node has answered, and none has a good copy, or fewer than K have
-        /// good fragments.
+        /// Every other replica node has responded, and none has a good copy, or too few have good
+        /// fragments to reconstruct this one.
         case irreparable
         /// A node is unreachable, the partition is moving or the store refused the copy. Retry
         /// later.
@@ -31,7 +31,8 @@ struct CorruptChunks: Sendable {
     let clocks: any Clocks
     let logger: Logger
 
-    /// Loads the list that the previous process saved, 16 bytes per chunk id, into `store`.
+    /// Loads the list of corrupt copies that the previous process saved, 16 bytes per chunk id,
+    /// into `store`.
     static func load(into store: ChunkStore, from files: NodeFiles) async throws {
         try await files.run {
             let bytes = files.corrupt.read() ?? []
@@ -42,7 +43,7 @@ struct CorruptChunks: Sendable {
         }
     }
 
-    /// Writes the list if it has changed.
+    /// Writes the list of corrupt copies if it has changed.
     static func save(from store: ChunkStore, to files: NodeFiles) async throws {
         try await files.run {
             let bytes = store.corruptChunks.flatMap(\.bytes)
@@ -58,6 +59,7 @@ struct CorruptChunks: Sendable {
         for round in 1... {
             try await clocks.tick(every: StorageNodeLimits.corruptPause)
             let version = gate.map.featureVersion
+            // Older feature versions have no census, so there the node keeps reporting the copies.
             if version >= FeatureVersion.recovery, census.isSettled(featureVersion: version) {
                 store.noteIrreparable(handedOver)
                 handedOver = []

@@ -3,9 +3,10 @@ import Foundation
 import Logging
 import Synchronization
 
-/// The marker file `departing`, which records that this node asked to be drained because of a
-/// termination notice. If a later process finds the file, the machine was restarted or its disk was
-/// attached to another one, and the node asks to be undrained.
+/// The marker file `departing`, which records that this node asked to be drained (to have its
+/// partitions moved to other nodes) because its cloud machine was about to be terminated. If a
+/// later process finds the file, the machine was restarted or its disk was attached to another one,
+/// and the node asks to be undrained.
 final class DepartureMarker: Sendable {
     private let path: String
     private let isWritten: Mutex<Bool>

@@ -9,11 +9,12 @@ import Synchronization
 /// synced values are reported, so a power cut cannot look like a rollback.
 final class DiskMark: Sendable {
     private struct State {
+        /// The mark that is durable on this disk.
         var synced: UInt64 = 0
         /// The highest mark that the cluster remembers. `nil` before the first heartbeat response;
         /// until then the mark must not rise.
         var clusterMark: UInt64?
-        /// The value of `known` for which damage was recorded.
+        /// The ``clusterMark`` for which a rollback was last recorded in the store.
         var recorded: UInt64 = 0
         /// The store's count of written chunks that `synced` covers; `nil` after a reopening.
         var written: UInt64? = 0
@@ -41,11 +42,13 @@ final class DiskMark: Sendable {
     /// files.
     func noteReopened() { state.withLock { $0.written = nil } }
 
+    /// Records the mark that the cluster remembers for this node, from a heartbeat's response.
     func noteReply(_ known: UInt64) {
         state.withLock { $0.clusterMark = max($0.clusterMark ?? 0, known) }
     }
 
-    /// Records damage in `store` if the disk is an older copy, which starts a repair.
+    /// If the disk is an older copy, records in `store` that copies may be lost (*damage*), which
+    /// starts a repair.
     ///
     /// - Returns: Whether this call detected a new rollback.
     func detectRollback(in store: ChunkStore) async -> Bool {

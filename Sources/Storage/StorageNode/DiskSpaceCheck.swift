@@ -6,7 +6,11 @@ enum DiskSpaceCheck {
     /// Refuses to start a new node that could store no chunk.
     ///
     /// A node that has chunks starts however full it is, in order to serve them. So does a member
-    /// of a cluster, whose disk may be full of inline objects that only this process can delete.
+    /// of a cluster, whose disk may be full of inline objects (small ones, stored in the catalogue)
+    /// that only this process can delete.
+    ///
+    /// - Parameter isAutomatic: The capacity is derived from the disk's size. This affects only the
+    ///   error's text.
     static func check(
         _ usage: ChunkStoreUsage, path: String, isAutomatic: Bool = false, isMember: Bool = false
     ) throws(InsufficientDiskSpace) {

@@ -11,6 +11,8 @@ struct IndexConversion: Sendable {
 
     let store: ChunkStore
     let featureVersion: @Sendable () -> Int
+    /// Marks the data directory so that older releases refuse to open it. It runs before the index
+    /// changes. Blocks.
     let raiseDirectoryFormat: @Sendable () throws -> Void
     /// Receives the reason why the index has no checksums yet, for `dstnode status`; `nil` when
     /// done.

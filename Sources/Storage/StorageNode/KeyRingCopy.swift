@@ -46,6 +46,8 @@ final class KeyRingCopy: Sendable {
 
     deinit { thread.stop() }
 
+    /// Merges the cluster's ring into the copy. A state that names no cluster has not been received
+    /// from the leader yet, and is ignored.
     func update(_ cluster: ClusterState) {
         guard cluster.cluster != nil else { return }
         let ring = cluster.keyRing

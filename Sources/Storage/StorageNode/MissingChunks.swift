@@ -6,8 +6,8 @@ import Messages
 import Placement
 
 /// The replica comparison: finds chunks that another replica node of a partition has and this node
-/// lacks, and copies them here. It runs at once when the store is damaged, soon after startup, and
-/// then on a schedule.
+/// lacks, and copies them here. It runs soon after startup, then on a schedule, and at once on
+/// *damage*: the store's record that it may have lost copies, which this job clears.
 ///
 /// It compares with the other nodes' listings, not with the catalogue (decision 21). A chunk that
 /// was deleted here has a tombstone and is not copied back. Without a tombstone, an unreferenced
@@ -48,9 +48,9 @@ struct MissingChunks: Sendable {
     /// Runs rounds until cancelled.
     func run() async throws {
         defer { puller.budget.setLocalBacklog(chunks: 0, bytes: 0) }
-        // ``DiskMark`` can miss a rollback of the last seconds before a stop, so the first round
-        // covers everything written before startup. The extra second allows for chunk ids, which
-        // give their time in whole seconds.
+        // The check for a disk restored from a snapshot (``DiskMark``) can miss a rollback of the
+        // last seconds before a stop, so the first round covers everything written before startup.
+        // The extra second allows for chunk ids, which give their time in whole seconds.
         var started: Int64? = clocks.wall.milliseconds + 1_000
         var pause = schedule.firstComparisonDelay
         if store.usage.segmentCount == 0 { pause = max(pause, schedule.chunkAgeMin) }
@@ -75,10 +75,13 @@ struct MissingChunks: Sendable {
         }
     }
 
+    /// Compares all chunks, whatever their age, then clears `damage` unless more was found
+    /// meanwhile.
     private func repair(_ damage: StoreDamage) async throws {
         let before = recovered.chunks
         try await complete(Round(damage: damage, bornBefore: .max, pause: .zero))
         puller.budget.setLocalBacklog(chunks: 0, bytes: 0)
+        // Keep reporting the damage until the census can report chunks that no node had.
         while store.damage == damage, !census.isSettled(featureVersion: gate.map.featureVersion) {
             try await clocks.sleep(for: StorageNodeLimits.maintenancePause)
         }
@@ -102,7 +105,7 @@ struct MissingChunks: Sendable {
     /// Compares every partition, and retries those that could not be completed, until none is left
     /// or new damage requires a new round. A scheduled round is abandoned after one interval.
     private func complete(_ round: Round) async throws {
-        // Wait for a current map, which determines the pools and so the partitions to compare.
+        // Wait for a current map, which determines the partitions to compare.
         while !isAcceptedAndFresh(), store.damage == round.damage {
             try await sleep(StorageNodeLimits.comparisonRetryMin, round.damage)
         }
@@ -125,6 +128,7 @@ struct MissingChunks: Sendable {
         }
     }
 
+    /// - Parameter foundBefore: The count in ``recovered`` when the round began.
     /// - Returns: The partitions that are not complete.
     private func pass(
         over partitions: [PartitionID], _ round: Round, foundBefore: UInt64
@@ -168,12 +172,14 @@ struct MissingChunks: Sendable {
         var result = PartitionResult(partition: partition)
         let place = gate.map[partition]
         guard place.nodes.contains(me) || place.next.contains(me) else { return result }
-        // The move copies the partition, but may have done so before the damage. Compare it again
-        // after the move.
+        // A move in progress copies the partition, but may have done so before the damage. Leave
+        // the partition incomplete, so that it is compared after the move.
         result.isComplete = place.next.isEmpty
         guard result.isComplete else { return result }
         var replicaNodes: [ChunkID: [NodeID]] = [:]
         for other in place.nodes where other != me {
+            // A lost or removed node stays in an erasure-coded partition until another one replaces
+            // it, so waiting for its listing could take forever.
             if place.profile != nil, gate.map.isGone(other) { continue }
             guard !unresponsive.contains(other),
                 case .chunks(let chunks) = await puller.list(partition, on: other, epoch: 0)
@@ -206,7 +212,9 @@ struct MissingChunks: Sendable {
             Dictionary(uniqueKeysWithValues: missing.map { ($0, replicaNodes[$0] ?? []) }))
         let wanted = missing.count - outcomes.values.count { $0 == .partial }
         let copied = outcomes.values.count { $0 == .settled || $0 == .present }
-        // A node whose copy turns out to be corrupt reports that itself.
+        // `failed` (no source has a good copy) counts as done, because a retry would not help, and
+        // a node whose copy is corrupt reports that itself. `partial` (too few fragments, but no
+        // sign of a loss) was already left out of `wanted`.
         let isDone = copied + outcomes.values.count { $0 == .failed } == wanted
         recovered.add(copied)
         logger.log(

@@ -4,7 +4,9 @@ import Core
 /// The small files that a storage node keeps beside its store, and the thread that writes them.
 final class NodeFiles: Sendable {
     let directory: String
-    /// These three are in `chunks`, so that a rollback of the store rolls them back too.
+    /// These three are in `chunks`, so that a rollback of the store rolls them back too: the
+    /// counter that reveals such a rollback (``DiskMark``), the position of the scrub (the
+    /// verification of all copies), and the list of corrupt copies.
     let diskMark: StateFile
     let scrub: StateFile
     let corrupt: StateFile
@@ -43,8 +45,9 @@ final class NodeFiles: Sendable {
         }
     }
 
-    /// Records damage in `store` if this node had a different store before. The new identity is
-    /// saved only once that record is durable.
+    /// If this node had a different store before, records in `store` that copies may be lost
+    /// (*damage*), which starts a repair. The new identity is saved only once that record is
+    /// durable, so that a crash in between cannot hide the loss.
     func checkStoreIdentity(_ store: ChunkStore) async throws {
         let file = storeIdentity
         let identity = store.identity.bytes

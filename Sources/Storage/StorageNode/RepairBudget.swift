@@ -18,7 +18,7 @@ package final class RepairBudget: Sendable {
         /// Partitions that are being copied here, and their remaining chunks.
         package var pulls = 0
         package var pullChunks = 0
-        /// The backlog of this node's own repair after disk damage.
+        /// The backlog of this node's own repair, after its disk has lost copies.
         package var ownChunks = 0
         package var ownBytes = 0
         package var receivedBytesPerSecond: UInt64 = 0
@@ -46,8 +46,8 @@ package final class RepairBudget: Sendable {
     private let clocks: any Clocks
     private let rate: Rate
     private let state = Mutex(State())
-    /// The pacer's tick of the last client request. Only the first request in a tick takes the
-    /// lock.
+    /// The pacer's tick (0.1 s interval) of the last client request. Only the first request in a
+    /// tick takes the lock.
     private let clientTick = Atomic(-1)
 
     init(bytesPerSecond: Int, clocks: any Clocks, sharing shared: Rate? = nil) {
@@ -66,6 +66,9 @@ package final class RepairBudget: Sendable {
         rate.pacer.withLock { $0.noteClient(now: now) }
     }
 
+    /// Reserves the time for transferring `bytes`. Pace the transfer with ``wait(until:of:)``.
+    ///
+    /// - Parameter limit: Seconds within which the transfer must end, whatever the rate.
     func reserve(
         _ bytes: Int, _ kind: RepairPacer.Class, within limit: Double = .infinity
     ) -> RepairPacer.Reservation {
@@ -84,6 +87,8 @@ package final class RepairBudget: Sendable {
         UInt64(max(0, (reservation.due(fraction) - now) * 1000).rounded(.up))
     }
 
+    /// Sleeps until the schedule allows `fraction` of the chunk to have been transferred.
+    ///
     /// - Throws: `CancellationError`.
     func wait(until fraction: Double, of reservation: RepairPacer.Reservation) async throws {
         let pause = milliseconds(until: fraction, of: reservation)

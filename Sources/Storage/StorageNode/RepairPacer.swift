@@ -72,7 +72,7 @@ struct RepairPacer {
         return Reservation(kind: kind, start: start, end: end)
     }
 
-    /// Returns the part of a reservation that lies in the future, after its transfer was abandoned.
+    /// Frees the part of a reservation that lies in the future, after its transfer was abandoned.
     mutating func release(_ reservation: Reservation, now: Double) {
         let unused = max(0, reservation.end - max(now, reservation.start))
         all.freeAt -= unused

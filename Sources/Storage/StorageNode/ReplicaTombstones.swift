@@ -40,9 +40,10 @@ struct TombstoneProbe: TombstoneProbing {
     }
 }
 
-/// Counts, during one round of the sweep, the unreferenced chunks that another replica node has
-/// deleted. A node that missed deletions has many of them. They do not indicate a rollback of the
-/// catalogue, so they must not engage the ``SweepBrake``.
+/// Counts, during one round of the sweep (the deletion of chunks that the catalogue does not
+/// reference), the unreferenced chunks that another replica node has deleted. A node that missed
+/// deletions has many of them. They do not indicate a rollback of the catalogue, so they must not
+/// engage the ``SweepBrake``, which stops a sweep that finds suspiciously many.
 struct ReplicaTombstones {
     private let probe: any TombstoneProbing
     /// This node, and nodes that have failed once: each further attempt could cost a timeout.

@@ -3,7 +3,10 @@ import Messages
 import Synchronization
 
 extension ProtoScrubState {
-    /// Whether a round is in progress. With the schedule off, only a requested round runs.
+    /// Whether a round of the scrub (the job that verifies every local copy) is in progress.
+    ///
+    /// - Parameter interval: `SCRUB_INTERVAL`. With `nil`, only a round that an operator has
+    ///   requested runs.
     func isRunning(interval: Duration?) -> Bool {
         hasCurrent && (current.isRequested || interval != nil)
     }

@@ -3,11 +3,13 @@ import Core
 import Placement
 
 extension SizeMix {
-    /// Summarizes the store's chunk sizes for a heartbeat. `dstnode status` estimates usable space
-    /// from the result.
+    /// Summarizes the store's chunk sizes for a heartbeat: the share of the data that is too small
+    /// for erasure coding, and the overhead of headers and padding. `dstnode status` estimates
+    /// usable space from the result.
     ///
     /// - Parameter copies: The replication factor.
     init(_ sizes: ChunkSizes, copies: Int, featureVersion: Int) {
+        // From feature version 5, small chunks can be erasure-coded, and only tiny ones cannot.
         let small = featureVersion >= FeatureVersion.integrity ? 0 : sizes.smallCopyBytes
         let all =
             sizes.tinyCopyBytes + sizes.smallCopyBytes + sizes.largeCopyBytes

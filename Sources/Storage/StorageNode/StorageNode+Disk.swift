@@ -6,10 +6,13 @@ import Core
 extension StorageNode {
     /// The identity of one disk within its process, and what it shares with the other disks.
     package struct Disk: Sendable {
-        /// Returns why the node may not send heartbeats yet, or `nil`.
+        /// Returns why the node may not send heartbeats yet, or `nil`. For example, the cluster's
+        /// feature version may not support several disks per process. `isRegistered` is whether the
+        /// cluster already lists this node.
         package typealias Admission =
             @Sendable (_ featureVersion: Int, _ isRegistered: Bool) -> String?
 
+        /// Identifies the process, so that the cluster can tell which disks fail together.
         let machine: String
         let path: String
         /// Divides this node's buffer limits. Each disk has its own buffers, so that a hung disk

@@ -9,6 +9,9 @@ import Wire
 /// The lifecycle of the chunk store. The node opens it, serves requests from it and runs its
 /// background jobs. If its files are changed from outside, the node closes and reopens it (decision
 /// 36). Heartbeats continue meanwhile.
+///
+/// *Damage* (`store.damage`) is the record that the store may have lost copies, which lasts until
+/// they are fetched from other nodes. *File damage* is the kind that also requires a reopening.
 extension StorageNode {
     /// - Parameter fileDamage: When reopening, the damage that the store found before it was
     ///   closed.
@@ -39,12 +42,17 @@ extension StorageNode {
         return store
     }
 
+    /// Counts the finding, and requests a census: the coordinators' check that every referenced
+    /// chunk is on its replica nodes.
     private func noteDamageFound() {
         damageCount.add(1)
         census.request()
     }
 
     /// Serves requests from `store` from now on.
+    ///
+    /// - Returns: The puller of this store, which the background jobs share with the request
+    ///   handlers.
     func setRoutes(for store: ChunkStore) -> ChunkPuller {
         let puller = ChunkPuller(
             store: store, gate: gate, pool: dependencies.pool, slots: copySlots,
@@ -95,7 +103,9 @@ extension StorageNode {
         }
     }
 
-    /// Runs the background jobs of one store.
+    /// Runs the background jobs of one store: dropping strays (copies of partitions that have moved
+    /// away), the sweep of unreferenced chunks, replacing corrupt copies, adding checksums to the
+    /// index, the scrub (which verifies every copy), and fetching missing copies.
     ///
     /// - Returns: The damage that ended them.
     private func runJobsUntilDamage(with puller: ChunkPuller) async throws -> String {
@@ -161,8 +171,11 @@ extension StorageNode {
         }
     }
 
-    /// Saves the disk mark, the list of corrupt copies and the scrub's position. Only the first of
-    /// consecutive failures is logged, and the next call retries.
+    /// Saves the disk mark (the counter that reveals a rolled-back disk), the list of corrupt
+    /// copies and the scrub's position. Only the first of consecutive failures is logged, and the
+    /// next call retries.
+    ///
+    /// - Parameter isFinal: The node is stopping, so the position is saved even if it is not due.
     func saveState(of store: ChunkStore, isFinal: Bool) async {
         var failure: String?
         do {
@@ -192,7 +205,7 @@ extension StorageNode {
             examined: sweepExamined)
     }
 
-    /// The scrub's progress and settings; `nil` while the store is not open.
+    /// The scrub's progress and settings; `nil` while the store is not open, or without a scrub.
     package var scrubStatus: ProtoScrubReply? {
         guard let store = openStore, let checkSchedule = configuration.checkSchedule else {
             return nil

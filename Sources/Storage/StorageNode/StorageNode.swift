@@ -33,8 +33,9 @@ package final class StorageNode: Service {
         /// How long chunks are kept after their partition has moved to other nodes.
         package var strayGraceMilliseconds: UInt64 = 60_000
         package var settings: NodeSettings
-        /// `nil` turns the scrub and the replica comparison off, for simulations that check that
-        /// the cluster is correct without them.
+        /// `nil` turns off the scrub (which verifies every local copy) and the replica comparison
+        /// (which fetches missing ones), for simulations that check that the cluster is correct
+        /// without them.
         package var checkSchedule: CheckSchedule?
         /// The newest feature version that this binary supports. Simulations override it to act as
         /// another release.
@@ -61,6 +62,7 @@ package final class StorageNode: Service {
     /// The services that the process provides to the node: networking, clocks, discovery and
     /// callbacks.
     package struct Dependencies: Sendable {
+        /// Outgoing connections to other nodes.
         package var pool: WirePool
         package var server: WireServer
         package var addresses: AddressBook
@@ -98,16 +100,21 @@ package final class StorageNode: Service {
 
     let configuration: Configuration
     let dependencies: Dependencies
+    /// Keeps this node's view of the cluster state, including the map, in step with the leader.
     let follower: ClusterFollower
+    /// Admits or refuses chunk writes according to the map.
     let gate: WriteGate
     package let repairBudget: RepairBudget
+    /// Limits the concurrent chunk transfers from other nodes to this one.
     let copySlots: CopySlots
     /// `nil` before the store is first opened, and while it is being reopened.
     let store = Mutex<ChunkStore?>(nil)
     /// Set while the store is being reopened: the damage that caused it, and the last known usage.
     let reopening = Mutex<(reason: String, usage: ChunkStoreUsage)?>(nil)
     let files: NodeFiles
+    /// A durable counter that reveals a disk that was restored from an older snapshot.
     let diskMark: DiskMark
+    /// This node's requests for a census, the coordinators' check of all referenced chunks.
     let census: CensusRequests
     let scrubProgress: ScrubProgress
     /// The last error from saving the disk mark, the scrub's position or the list of corrupt
@@ -122,11 +129,14 @@ package final class StorageNode: Service {
     /// The reason given to ``depart(_:)``; `nil` without a termination notice.
     private let departureReason = Mutex<String?>(nil)
     private let departureMarker: DepartureMarker
+    /// The sweep deletes chunks that the catalogue does not reference. These three are its counts
+    /// of deleted and examined chunks, and the result of its last round.
     let swept = ChunkCount()
     let sweepExamined = ChunkCount()
     let lastSweep = LastSweepCount()
     let scrubbed = ChunkCount()
     let recovered = ChunkCount()
+    /// The on-disk copy of the cluster's encrypted key ring.
     let keyRing: KeyRingCopy
     private let isStopping = Atomic(false)
     /// Why the cluster refused this node's heartbeats, if it did.
@@ -231,7 +241,8 @@ package final class StorageNode: Service {
     /// This node's current view of the cluster.
     package var map: ClusterState { gate.map }
 
-    /// The number of chunk writes and stray drops in flight.
+    /// The number of chunk writes in flight, plus removals of strays (copies of partitions that
+    /// have moved to other nodes).
     package var writesInFlight: Int { gate.inFlightCount }
 
     /// The number of transfers in flight from other nodes to this one.
@@ -252,7 +263,8 @@ package final class StorageNode: Service {
     /// The number of copies that were missing here and have been fetched from other nodes.
     package var recoveredChunks: UInt64 { recovered.chunks }
 
-    /// How often disk damage was found since the process started, and whether a repair is pending.
+    /// How often disk damage (a possible loss of stored copies) was found since the process
+    /// started, and whether a repair is pending.
     package var damage: (count: UInt64, isPending: Bool) {
         (damageCount.chunks, reopening.withLock { $0 != nil } || openStore?.damage != nil)
     }
@@ -313,6 +325,8 @@ package final class StorageNode: Service {
         self.heartbeats.withLock { $0 = heartbeats }
         if departureReason.withLock({ $0 }) != nil { heartbeats.drain() }
         follower.observe { [gate, server = dependencies.server, pool = dependencies.pool] state in
+            // Make the server refuse the same peers as the pool: coordinators from before the last
+            // restore or recovery, which have a lower incarnation number.
             server.incarnation.raise(to: pool.incarnation.value)
             gate.updateMap(state)
             server.setExpelled(state.removedNodes)

@@ -29,16 +29,18 @@ package enum StorageNodeLimits {
     static let mapWait = Duration.seconds(1)
     /// How long a listing waits for the requested epoch, and for earlier writes to end.
     static let fenceWait = Duration.seconds(5)
+    /// A transfer between storage nodes counts as stalled after this, plus any rate-limit delay.
     static let copyDeadline = TimeAmount.seconds(60)
     static let listDeadline = TimeAmount.seconds(15)
     static let maintenancePause = Duration.seconds(1)
     /// The pause between rounds over the copies that were found corrupt.
     static let corruptPause = Duration.seconds(5)
+    /// The pause between rounds over the strays: copies of partitions that have moved elsewhere.
     static let strayPause = Duration.seconds(10)
     /// Strays that a replica node is asked to verify in one request: at most 128 MiB.
     static var straysPerOffer: Int { ProcessOverrides.limit(16, tight: 1) }
-    /// Chunks per sweep request, and the pause after each batch. 2,000 chunks a second put little
-    /// load on the ranges' leaders.
+    /// Chunks per request of the sweep (which deletes unreferenced chunks), and the pause after
+    /// each batch. 2,000 chunks a second put little load on the catalogue's leaders.
     package static var sweepBatch: Int { ProcessOverrides.limit(1_000, tight: 2) }
     static let sweepBatchPause = Duration.milliseconds(500)
     /// The sweep pauses for `sweepPartitionsPause` each time it has listed this many partitions.
@@ -50,23 +52,27 @@ package enum StorageNodeLimits {
     static let sweepDeadline = TimeAmount.seconds(15)
     /// Unreferenced chunks that a round keeps in memory until it has counted all: 4 MiB.
     static var sweepRememberedMax: Int { ProcessOverrides.limit(262_144, tight: 2) }
-    /// The sweep brake engages at this many unreferenced chunks, if they are also this share of the
-    /// node's chunks. The longest interrupted PUT leaves 640; the second pair is for small nodes.
+    /// The sweep deletes nothing (``SweepBrake``) at this many unreferenced chunks, if they are
+    /// also this share of the node's chunks. The longest interrupted PUT leaves 640; the second
+    /// pair is for small nodes.
     static let brakeThresholds = [(chunks: 1_000, percent: 1), (chunks: 100, percent: 50)]
     /// Ids in one `chunk.probe`, and in one listing of `chunk.owners`.
     static let chunksPerProbe = 1_000
     static let chunksPerInventoryPage = 1_000
-    /// The pause after each partition of a replica comparison.
+    /// The pause after each partition of a replica comparison, the search for copies that the other
+    /// replica nodes have and this one lacks.
     static let comparisonPause = Duration.milliseconds(50)
     /// The same in the first comparison after a start.
     static let firstComparisonPause = Duration.milliseconds(5)
-    /// Partitions that are compared concurrently, without pauses, after damage or in a catch-up.
+    /// Partitions that are compared concurrently, without pauses, after the store has lost copies,
+    /// or when a restarted node catches up (``CatchUp``).
     static let repairPartitionsAtOnce = 8
-    /// The backoff before incomplete partitions are compared again. It doubles each time, after
-    /// damage up to `repairRetryMax`.
+    /// The first backoff before incomplete partitions are compared again. It doubles each time, in
+    /// the two cases above up to `repairRetryMax`.
     static let comparisonRetryMin = Duration.milliseconds(500)
     static let repairRetryMax = Duration.seconds(8)
-    /// How long the node keeps reporting damage after the leader has accepted its census request.
+    /// How long the node keeps reporting lost or corrupt copies after the leader has accepted its
+    /// request for a census, the coordinators' check of all chunks, which then reports them.
     static let censusLeadMilliseconds: UInt64 = 8_000
     /// Corrupt copies that no node could replace are retried once in this many rounds.
     static let irreparableRetryRounds = 120
@@ -77,7 +83,9 @@ package enum StorageNodeLimits {
     /// instead.
     static let reopensMax = 10
     static let reopenWindowMilliseconds: UInt64 = 60_000
+    /// How often the scrub, which verifies every copy, checks whether a round is due or requested.
     static let scrubPauseMin = Duration.seconds(1)
+    /// The scrub's longest pause between two chunks.
     static let scrubPauseMax = Duration.seconds(3600)
     /// How much of the scrub's progress a crash can lose.
     static let scrubSaveMilliseconds: UInt64 = 3_000
@@ -85,10 +93,11 @@ package enum StorageNodeLimits {
     /// interrupts its round.
     static let scrubWaitsMax = 60
     static let scrubWait = Duration.seconds(1)
+    /// Pages of the chunk index that the scrub verifies between two pauses.
     static let indexPagesPerStep = 256
     /// An index with at least this many chunks is read into the page cache when the store opens.
     static let largeIndexChunks: Int = 1_000_000
-    /// How long a round of the sweep waits for the integrity check of a range.
+    /// How long a round of the sweep waits for the integrity check of a catalogue range.
     static let sweepCheckWaitMilliseconds: UInt64 = 24 * 3_600_000
     /// How long a graceful shutdown waits for writes in flight.
     static let stopWait = Duration.seconds(10)

@@ -13,10 +13,12 @@ import Wire
 /// A stray is dropped only after every current replica node has read its own copy in full. To that
 /// end it is *offered*: each replica node gets a `chunk.pull` with this node among the sources. A
 /// node that returns after a long time may have the only copy of a chunk, which the replica nodes
-/// then fetch first. A stray fragment needs confirmation only from the node that has its slot.
+/// then fetch first. A stray fragment of an erasure-coded chunk needs confirmation only from the
+/// node that has its slot (position).
 struct StrayChunks: Sendable {
     let me: NodeID
     let store: ChunkStore
+    /// Has the cluster map, and makes moves to this node wait for a drop in flight.
     let gate: WriteGate
     let pool: WirePool
     let clocks: any Clocks
@@ -142,7 +144,7 @@ struct StrayChunks: Sendable {
 
     /// - Parameter owners: The partition's nodes, indexed by slot.
     /// - Returns: The chunks for which one of them has verified the slot that is here, or has a
-    ///   tombstone.
+    ///   tombstone (a record that the chunk was deleted).
     private func offerFragments(
         _ chunks: [ChunkID], to owners: [NodeID], _ unresponsive: inout Set<NodeID>
     ) async -> [ChunkID] {
@@ -158,6 +160,7 @@ struct StrayChunks: Sendable {
                 .readBack(offered, on: owner, sources: [me] + owners)
             if held == nil { unresponsive.insert(owner) }
             confirmed += offered.filter { held?[$0] == .slot(slot) || held?[$0] == .tombstone }
+            // The owner has another slot, so look for a node that keeps this one in its place.
             for chunk in offered where held?[chunk]?.slot ?? slot != slot {
                 let others = owners.filter { $0 != owner && !unresponsive.contains($0) }
                 if await isKept(chunk, slot: slot, byOneOf: others) { confirmed.append(chunk) }

@@ -2,8 +2,9 @@ import ClusterView
 import Core
 import Messages
 
-/// The safety stop of ``ChunkSweep``: holds a round's count of unreferenced chunks, and decides
-/// whether the round may delete them.
+/// The safety stop of ``ChunkSweep``, the job that deletes chunks which the catalogue does not
+/// reference. It keeps a round's count of such chunks, and decides whether the round may delete
+/// them.
 ///
 /// An undetected rollback of the catalogue shows as many unreferenced chunks, whereas interrupted
 /// uploads leave few. The brake therefore engages, and the round deletes nothing, if the count is
@@ -11,10 +12,13 @@ import Messages
 struct SweepBrake: Equatable, Sendable {
     /// Chunks on the node when the round began.
     let storedCount: Int
+    /// The cluster's timeline when the round began: a number that changes whenever the cluster
+    /// continues from an older catalogue.
     private let timeline: UInt64
     /// When an operator last released the hold, the cluster-wide pause of background deletion.
     private let releasedMilliseconds: Int64
-    /// Unreferenced chunks that neither a release of the hold nor a tombstone explains.
+    /// Unreferenced chunks that neither a release of the hold nor a tombstone (another replica
+    /// node's record of their deletion) explains.
     var unexplainedCount = 0
 
     init(storedCount: Int, cluster: ClusterState) {

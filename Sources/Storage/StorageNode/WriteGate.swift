@@ -19,7 +19,8 @@ package final class WriteGate: Sendable {
         /// - The writer's map predates a raise of the replication factor, or the last change to an
         ///   erasure-coded partition.
         case refused
-        /// The writer has a newer map. Wait for that map, then try again.
+        /// The partition is moving or is not this node's, but the writer has a newer map. Wait for
+        /// that map, then try again.
         case behind
         case stopping
     }
@@ -76,7 +77,9 @@ package final class WriteGate: Sendable {
 
     /// Decides whether a write may begin, and counts it if so.
     ///
-    /// - Parameter slot: For a fragment, its slot, which the map must assign to this node.
+    /// - Parameter slot: For an erasure-coded fragment, its position in the chunk, which the map
+    ///   must assign to this node.
+    /// - Parameter writerEpoch: The version of the gateway's map.
     package func begin(
         _ partition: PartitionID, slot: Int? = nil, writerEpoch: Epoch
     ) -> Admission {
@@ -105,6 +108,8 @@ package final class WriteGate: Sendable {
     /// Begins to drop strays, the leftovers of a partition that has moved, if `isStray` holds for
     /// the current map. The drop counts as a write until ``end(_:)``, so ``fence(_:at:atMost:)``
     /// waits, and no move relies on a copy that is being dropped.
+    ///
+    /// - Returns: Whether the drop may proceed. Only then must the caller call ``end(_:)``.
     func beginDrop(_ partition: PartitionID, if isStray: (ClusterState) -> Bool) -> Bool {
         state.withLock { state in
             guard isStray(state.map) else { return false }

@@ -5,7 +5,8 @@ import NIOCore
 import Wire
 
 /// Reads one source fragment of a ``FragmentTransfer`` sequentially, from another node or from the
-/// local store. It checks that the fragment has the expected slot and length.
+/// local store. It checks that the fragment has the expected slot (position in the erasure-coded
+/// chunk) and length.
 struct FragmentInput: Sendable {
     /// The source is unusable. `holding` is what its node turned out to have.
     struct Failure: Error {
@@ -19,6 +20,7 @@ struct FragmentInput: Sendable {
     }
 
     let source: FragmentSurvey.Source
+    /// The response header, which describes the fragment.
     let head: ProtoReadChunkReply
     let layout: StripeLayout
     private let origin: Origin
@@ -52,6 +54,9 @@ struct FragmentInput: Sendable {
         self.layout = layout
     }
 
+    /// Returns this fragment's blocks of the given stripes. A stripe has at most one in each
+    /// fragment.
+    ///
     /// - Parameter stripes: Must directly follow the stripes of the previous read.
     mutating func read(_ stripes: Range<Int>) async throws(Failure) -> ByteBuffer {
         let count = layout.bytes(of: source.slot, in: stripes)
@@ -86,7 +91,8 @@ extension FragmentInput.Failure {
         case .deleted: holding = .tombstone
         case .notFound: holding = .absent
         case .corrupt, .invalid: holding = .corrupt
-        // This includes a node with a different slot than it just reported, which a retry can use.
+        // `unreachable` makes the caller retry later. That also suits a node whose slot has changed
+        // since it was probed.
         default: holding = .unreachable
         }
     }

@@ -30,9 +30,11 @@ struct FragmentPeers: Sendable {
         }
     }
 
-    /// Makes `node` verify or fetch its fragments, then asks which slots they are. The probe is
-    /// needed because the node follows its own map, and may have to keep another slot.
+    /// Makes `node` verify or fetch its fragments, then asks which slots (fragment positions) they
+    /// are. The probe is needed because a successful pull does not show the slot: the node follows
+    /// its own map, and may have kept the fragment of another slot that no other node has.
     ///
+    /// - Parameter sources: The nodes that `node` may fetch from.
     /// - Returns: What the node has of the chunks whose pull succeeded; `nil` without a response.
     func readBack(
         _ chunks: [ChunkID], on node: NodeID, sources: [NodeID]

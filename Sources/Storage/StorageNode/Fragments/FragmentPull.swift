@@ -21,7 +21,9 @@ struct FragmentPull: Sendable {
     private let chunk: ChunkID
     /// The sources that the caller named. For a move, these are the nodes that list the chunk.
     private let sources: [NodeID]
+    /// The priority of the transfers.
     private let kind: RepairPacer.Class
+    /// Whether the pull is part of a partition's move to this node, rather than a repair.
     private let isMove: Bool
     private var survey: FragmentSurvey
     /// What failed transfers have revealed about nodes. This overrides the result of a probe.
@@ -53,6 +55,7 @@ struct FragmentPull: Sendable {
 
     /// - Parameter isKnownGood: Accepts a local fragment by its header, without reading its blocks.
     mutating func run(isKnownGood: Bool) async -> Outcome {
+        // This node is about to overwrite its fragment, so the caller must not rely on it.
         if puller.slots.fragmentExchanges.contains(chunk) { return .unreachable(me) }
         await puller.slots.acquire(kind)
         let local =
@@ -98,7 +101,8 @@ struct FragmentPull: Sendable {
         }
         for node in nodes {
             let holding = failures[node] ?? found[node] ?? (map.isGone(node) ? .lost : .unreachable)
-            // A fragment that is known to be corrupt is listed, but probes as absent.
+            // A source of a move has listed the chunk, so `absent` means that its fragment is known
+            // to be corrupt. Leaving it `absent` could pass a loss off as an incomplete write.
             let isCorrupt = holding == .absent && isMove && sources.contains(node)
             survey.holdings[node] = isCorrupt ? .corrupt : holding
         }
@@ -106,6 +110,8 @@ struct FragmentPull: Sendable {
 
     /// Copies or reconstructs the fragment. Each failed transfer rules out one source, so there are
     /// at most as many attempts as nodes.
+    ///
+    /// - Parameter replacing: Overwrites the local fragment, which is corrupt or of another slot.
     private mutating func fetch(replacing: Bool) async -> Outcome {
         // Probe a second time, because the first survey may be stale once its sources have failed.
         for includingDown in [false, true] {
@@ -124,6 +130,7 @@ struct FragmentPull: Sendable {
         }
         if Task.isCancelled { return .failed }
         let holdsGood = survey.holdings[me]?.slot != nil
+        // This node's slot is unobtainable. Save the slot that the move would otherwise remove.
         if let departing = survey.departing,
             let outcome = await transfer(departing.slot, from: [departing], replacing: replacing)
         {
@@ -170,7 +177,8 @@ struct FragmentPull: Sendable {
         }
     }
 
-    /// Replaces a good fragment of another slot, once that slot's owner or keeper has read it back.
+    /// Replaces the good local fragment of another slot, `held`, once that slot's owner or keeper
+    /// has read its own back.
     private mutating func exchange(_ held: Int) async -> Outcome {
         guard puller.slots.fragmentExchanges.begin(chunk) else { return .unreachable(me) }
         defer { puller.slots.fragmentExchanges.end(chunk) }
@@ -200,7 +208,8 @@ struct FragmentPull: Sendable {
                 return .unreachable(owner)
             }
         }
-        // Failures here lose no fragment, and the census queues their repair.
+        // Failures here lose no fragment, and the census (the coordinators' periodic check of all
+        // chunks) queues their repair.
         for node in survey.misplaced { _ = await readBack(on: node) }
         return nil
     }

@@ -11,6 +11,7 @@ struct FragmentSurvey: Sendable {
     enum Holding: Equatable, Sendable {
         case slot(Int)
         case absent
+        /// The node has a record that the chunk was deleted.
         case tombstone
         /// The node has a fragment that cannot be read.
         case corrupt
@@ -28,6 +29,7 @@ struct FragmentSurvey: Sendable {
     }
 
     let me: NodeID
+    /// The partition's nodes by slot: now (`nodes`), and after any move in progress (`next`).
     let place: PartitionPlace
     let profile: ErasureProfile
     /// The slot that the map assigns to this node.
@@ -89,7 +91,9 @@ struct FragmentSurvey: Sendable {
         return Array((all[first...] + all[..<first]).prefix(profile.dataCount))
     }
 
-    /// The outcome when there are no ``sources(seed:)``.
+    /// The outcome when there are no ``sources(seed:)``: `settled` for a deleted chunk,
+    /// `unreachable` if a later retry may succeed, `partial` if nothing indicates a loss, and
+    /// `failed` otherwise.
     var shortage: ChunkPuller.Outcome {
         if holdings.values.contains(.tombstone) { return .settled }
         if let predecessor {
@@ -111,18 +115,22 @@ struct FragmentSurvey: Sendable {
     /// has not verified one of its own.
     ///
     /// - Parameter isDeclined: The owner responded, but did not confirm the slot: it keeps another.
+    /// - Returns: `present` if the owner cannot take the slot and this is the only fragment of it,
+    ///   which then counts as this node's. Otherwise `unreachable`, so that the caller retries.
     func outcome(keeping held: Int, isDeclined: Bool) -> ChunkPuller.Outcome {
         let owner = owners[held]
+        // This node's slot is on another owner, and the owner of `held` has a wrong slot too, so
+        // each could be waiting for the other.
         let isCycle = isKeptElsewhere(slot) && misplaced.contains(owner)
         guard isDeclined || isCycle || holdings[owner] == .lost else { return .unreachable(owner) }
         let isDuplicate = holdings[owner] == .slot(held) || nodeWithSlot(of: held) != nil
         return isDuplicate ? .unreachable(owner) : .present
     }
 
-    /// Returns a node that holds slot `held` in place of its owner, and on which this node may rely
-    /// for that slot. A node relies only on nodes before it in a strict order, so that two nodes
-    /// with the same slot never both overwrite it: nodes that stay come before destinations, then
-    /// lower slots before higher ones.
+    /// Returns a *keeper*: a node that holds slot `held` in place of its owner, and on which this
+    /// node may rely for that slot. A node relies only on nodes before it in a strict order, so
+    /// that two nodes with the same slot never both overwrite it: nodes that stay in the partition
+    /// come before a move's destinations, then lower slots before higher ones.
     func nodeWithSlot(of held: Int) -> NodeID? {
         (owners.filter(place.nodes.contains) + place.destinations).prefix { $0 != me }
             .first { $0 != owners[held] && holdings[$0] == .slot(held) }

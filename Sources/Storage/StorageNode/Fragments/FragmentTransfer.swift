@@ -7,9 +7,10 @@ import NIOCore
 import Placement
 import Wire
 
-/// Writes one fragment to the local store for ``FragmentPull``, at the pace of the repair budget.
-/// The fragment is copied from one source of the same slot, or reconstructed from K other slots.
-/// Apart from the streams' windows, only a few stripes are in memory at a time.
+/// Writes one fragment of an erasure-coded chunk to the local store for ``FragmentPull``, at the
+/// pace of the repair budget. The fragment is copied from one source of the same slot (position),
+/// or reconstructed from K other slots. Apart from the streams' flow-control windows, only a few
+/// blocks of each source are in memory at a time.
 struct FragmentTransfer: Sendable {
     /// The partition's placement changed during the transfer, so the overwrite was abandoned.
     struct MapChanged: Error {}
@@ -19,6 +20,7 @@ struct FragmentTransfer: Sendable {
     let profile: ErasureProfile
     let slot: Int
     let sources: [FragmentSurvey.Source]
+    /// The transfer's priority in the repair budget.
     let kind: RepairPacer.Class
     /// The placement under which the local fragment may be overwritten; `nil` if it may not be.
     let replacingIn: PartitionPlace?
@@ -82,6 +84,7 @@ struct FragmentTransfer: Sendable {
                 fragment: FragmentInfo(slot: slot, chunkBytes: layout.chunkBytes),
                 replacing: replacingIn != nil)
         }
+        // `nil` means that the fragment is already stored.
         guard let write = try begun.get() else { return }
         defer { write.abort() }
         let end = layout.stripes(of: slot).upperBound
@@ -96,6 +99,7 @@ struct FragmentTransfer: Sendable {
             // The bytes stored, not those read: progress is measured against what is missing.
             budget.noteReceived(bytes: count)
         }
+        // Under another placement, the fragment that the commit overwrites may be needed here.
         if let replacingIn, puller.gate.map.place(of: chunk) != replacingIn { throw MapChanged() }
         guard try await write.commit() == .written else { return }
         budget.count {
