@@ -1,7 +1,8 @@
 import Wire
 
 /// A coordinator's part in backups. It streams catalogue snapshots to the gateway that writes a
-/// backup, and runs `PinController`, which ends the leases and garbage pins of backups.
+/// backup, and runs `PinController`, which fails backups whose writer has stopped, and releases
+/// *garbage pins*: records that keep garbage collection from deleting a backup's chunks.
 struct BackupService: Sendable {
     private let context: CoordinatorContext
     private let snapshots: BackupSnapshots

@@ -62,7 +62,8 @@ final class BackupSnapshots: Sendable {
         call.finish()
     }
 
-    /// Streams the snapshot while a second thread checks it, so damage fails the call at its end.
+    /// Streams the snapshot while a second thread checks it, so a corrupt snapshot fails the call
+    /// only at its end.
     ///
     /// - Parameter withChunks: Whether a sorted list of the range's chunks follows the file.
     private func send(
@@ -125,6 +126,7 @@ final class BackupSnapshots: Sendable {
     /// requests. On Linux the priority is that of the calling thread.
     private static func check(_ path: String) throws(CatalogueError) {
         #if os(Linux)
+            // Simulations, which set `replacement`, keep the priority.
             if ProcessOverrides.replacement == nil {
                 // Without the permission, the check runs at the normal priority.
                 _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, checkNiceness)
@@ -144,8 +146,9 @@ final class BackupSnapshots: Sendable {
         throw WireFailure(.unavailable, "\(shortage)")
     }
 
-    /// Whether the local replica has applied the backup's garbage pin or, for the system range, its
-    /// record with the requested lease renewal.
+    /// Whether the local replica is recent enough for this backup. A data range must have applied
+    /// the backup's garbage pin, which keeps the snapshot's chunks from being deleted. The system
+    /// range must have the backup's record, with the lease renewal that the request names.
     private func isCurrent(for request: ProtoSnapshotRequest) async throws -> Bool {
         let range = RangeID(rawValue: request.range)
         guard range == .system else {

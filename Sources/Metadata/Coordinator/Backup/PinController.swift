@@ -12,6 +12,7 @@ struct PinController {
     static let pause = Duration.seconds(2)
 
     private let context: CoordinatorContext
+    /// Has the nodes' latest heartbeats, on the system range's leader.
     private let nodes: NodeController
     private var plan = PinPlan()
 
@@ -33,8 +34,9 @@ struct PinController {
         }
     }
 
-    /// Fails a backup whose lease has expired, and releases pins that have expired or that keep a
-    /// nearly full cluster from freeing space.
+    /// Fails a backup whose writer has stopped renewing its lease, and releases pins that have
+    /// expired or that keep a nearly full cluster from freeing space. No pin is released while the
+    /// cluster is on hold, which pauses all background deletion.
     private mutating func reviewRecords() async throws {
         let records = try await consensus.localBackups()
         let now = context.clocks.monotonic
@@ -47,6 +49,7 @@ struct PinController {
         guard context.mirror.allowsDeletion, records.contains(where: { $0.pin == .held }) else {
             return
         }
+        // A release lets chunks be deleted, so a second replica must confirm each expiry.
         for id in PinPlan.expired(in: records, at: context.clocks.wall) {
             guard
                 PinPlan.expired(in: try await confirmedRecords(), at: context.clocks.wall).contains(
@@ -71,6 +74,7 @@ struct PinController {
         }
     }
 
+    /// Whether the storage nodes are nearly full; `false` without recent reports from the leader.
     private var isNearlyFull: Bool {
         guard context.follower.isFresh else { return false }
         let state = context.follower.state
@@ -80,6 +84,7 @@ struct PinController {
         return PinPlan.isNearlyFull(disks, replicationFactor: state.targetReplicationFactor)
     }
 
+    /// Whether the coordinators refuse writes because chunks fill a disk that they share.
     private var isSharedDiskFull: Bool {
         get async {
             guard let entries = await nodes.currentEntries,
@@ -94,6 +99,7 @@ struct PinController {
         }
     }
 
+    /// - Returns: Whether the change to the backup's record is known to have been applied.
     private func change(_ id: String, _ change: ProtoChangeBackup.OneOf_Change) async -> Bool {
         let result = await SystemProposal.propose(consensus, context.clocks, context.logger) {
             $0.changeBackup.id = id

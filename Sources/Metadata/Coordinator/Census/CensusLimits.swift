@@ -10,7 +10,7 @@ enum CensusLimits {
     /// For a node without recent heartbeats. It is still probed, since it may just have returned.
     static let probeDeadlineWhenDown = TimeAmount.seconds(1)
     /// How long probes of a node that sends heartbeats are retried. It may be overloaded, or
-    /// reopening its store because the probe made it detect damage.
+    /// reopening its store because the probe made it detect a damaged file.
     static let probeRetryMilliseconds: UInt64 = 10_000
     /// A node that stores at least `bytes` gets `factor` times the probe deadline and retry time:
     /// on a hard disk whose index is not cached, each chunk costs a seek.

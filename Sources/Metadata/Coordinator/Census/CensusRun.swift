@@ -5,8 +5,9 @@ import Foundation
 import Messages
 import Placement
 
-/// One census of one range, run by its leader. It walks all objects, probes the storage nodes for
-/// their chunks, and commits *findings*, which queue repairs or record an object as damaged.
+/// One census of one range, run by its leader: a check that every referenced chunk is on its
+/// replica nodes. It walks all objects, probes the storage nodes for their chunks, and commits
+/// *findings*, which queue repairs or record an object as damaged.
 ///
 /// Writes, deletions and moves continue meanwhile, so a first probe only makes a chunk a suspect. A
 /// copy counts as missing if, checked in this order, no recent write has queued it for repair, a
@@ -21,19 +22,25 @@ struct CensusRun {
         let chunk: ChunkID
         /// The index in `entries` of the entry that references the chunk.
         let entry: Int
-        /// Whether the chunk was readable from its replica nodes at the last probe.
+        /// Whether the chunk was readable from its replica nodes at the last probe. If so, the next
+        /// probe skips the other storage nodes.
         var wasReadable = false
     }
 
     private let context: CoordinatorContext
     private let range: RangeID
     private var prober: ChunkProber
+    /// The cluster map in use. It starts from the mirror, this node's in-memory copy of the system
+    /// range, which may lag.
     private var map: ClusterState
+    /// The totals so far.
     private var record = ProtoCensusRecord()
+    /// The counts of missing and unknown copies on each node.
     private var nodes: [NodeID: ProtoNodeFindings] = [:]
     /// The entries of the current page of the walk.
     private var entries: [ProtoWalkEntry] = []
-    /// The current page's findings, which are counted once they have been committed.
+    /// The current page's findings, which are counted once they have been committed. `verdict` is
+    /// `nil` for one that clears a record of damage.
     private var findings: [(finding: ProtoFinding, verdict: ChunkVerdict?)] = []
     /// Findings that clear an earlier record of damage. They wait until the walk has passed the
     /// whole object, because a later chunk of it may be damaged too.
@@ -41,8 +48,10 @@ struct CensusRun {
 
     private var cursor = ProtoWalkCursor()
 
-    /// - Parameter status: The census resumes at its checkpoint, unless a newer request requires
-    ///   every object to be checked again.
+    /// - Parameters:
+    ///   - request: The number of the newest request for a census, as by `dstnode fsck`.
+    ///   - status: The census resumes at its checkpoint, unless a newer request requires every
+    ///     object to be checked again.
     init(_ context: CoordinatorContext, range: RangeID, request: UInt64, status: ProtoCensusStatus)
     {
         self.context = context
@@ -77,6 +86,7 @@ struct CensusRun {
             record.objects += UInt64(page.objectCount)
             progress(record.objects)
             next = try await following
+            // A checkpoint does not store pending clearances, so none is saved while there are any.
             guard next != nil, clearances.isEmpty,
                 context.clocks.monotonic.milliseconds >= savedAt.milliseconds
                     + CensusLimits.checkpoint,
@@ -187,6 +197,7 @@ struct CensusRun {
             }
             let written = max(
                 entries[item.entry].modifiedMs, Int64(item.chunk.createdSeconds) * 1000)
+            // A recent write has already queued these copies for repair, so they are not reported.
             if verdict.isReadableFromReplicas, verdict.damage == .none, written > recent,
                 queued.contains(item.chunk.data)
             {

@@ -10,18 +10,24 @@ import Messages
 struct CensusSchedule {
     /// The state that a census's result depends on. A change brings a pending repeat forward.
     struct Conditions: Equatable {
+        /// The storage nodes that send heartbeats.
         var up: Set<NodeID> = []
         var memberships: [NodeID: ProtoMembership] = [:]
+        /// Whether any partition is moving between storage nodes.
         var isMoving = false
         var hasRepairs = false
+        /// The number of objects that are recorded as damaged.
         var damaged: UInt64 = 0
     }
 
     /// The time between scheduled runs (`FSCK_INTERVAL`); `nil` if there are none.
     private let intervalMilliseconds: Int64?
     private var lastEnd: MonotonicTime
+    /// The conditions of the last census that this node completed.
     private var conditions: Conditions?
+    /// Consecutive censuses that found problems; it sets the backoff.
     private var repeats = 0
+    /// Consecutive censuses that were interrupted.
     private var failures = 0
     private var lastRequest: UInt64 = 0
 

@@ -9,6 +9,7 @@ import Synchronization
 /// metrics and `cluster.status`.
 final class CensusService: Sendable {
     private let context: CoordinatorContext
+    /// The time between scheduled runs (`FSCK_INTERVAL`); `nil` if there are none.
     private let intervalMilliseconds: Int64?
     /// Each range's status, refreshed periodically from the local replicas.
     private let statuses = Mutex<[RangeID: ProtoCensusStatus]>([:])
@@ -19,6 +20,7 @@ final class CensusService: Sendable {
         self.intervalMilliseconds = intervalMilliseconds
     }
 
+    /// The data ranges whose feature version supports a census.
     private var ranges: [RangeID] {
         context.consensus.ranges.filter {
             $0 != .system && context.consensus.featureVersion(of: $0) >= FeatureVersion.recovery
@@ -74,6 +76,7 @@ final class CensusService: Sendable {
         }
     }
 
+    /// Runs each census that is due. The cached status may be stale, so it is read again first.
     private func lead() async throws {
         var schedules: [RangeID: CensusSchedule] = [:]
         while true {
@@ -104,6 +107,7 @@ final class CensusService: Sendable {
     }
 
     private func conditions(_ status: ProtoCensusStatus) -> CensusSchedule.Conditions {
+        // `follower` is this node's view of the cluster, which includes each node's liveness.
         let state = context.follower.state
         let storage = state.nodes.filter { $1.role == .storage }
         return CensusSchedule.Conditions(

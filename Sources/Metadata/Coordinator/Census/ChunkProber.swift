@@ -5,8 +5,9 @@ import Messages
 import NIOCore
 import Wire
 
-/// Sends `chunk.probe` to storage nodes in parallel, to learn for a census which chunks they have.
-/// A node that does not respond is skipped for a while, so that it does not delay every page.
+/// Sends `chunk.probe` to storage nodes in parallel, to learn which chunks they have. It serves the
+/// census, the check that every referenced chunk is on its replica nodes. A node that does not
+/// respond is skipped for a while, so that it does not delay every page.
 struct ChunkProber {
     private let context: CoordinatorContext
     /// When each node last failed to respond.
@@ -49,6 +50,9 @@ struct ChunkProber {
         return responses
     }
 
+    /// Retries for a limited time, while the node sends heartbeats.
+    ///
+    /// - Returns: `nil` if the node gave no complete reply.
     private static func probeNode(
         _ node: NodeID, about chunks: [ChunkID], _ context: CoordinatorContext
     ) async -> ProtoProbeChunksReply? {

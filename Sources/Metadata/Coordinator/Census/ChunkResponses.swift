@@ -1,8 +1,9 @@
 import Core
 import Messages
 
-/// Collects the storage nodes' responses to `chunk.probe` for one chunk, for census and repair.
-/// Nodes that did not respond have no entry. Pure.
+/// Collects the storage nodes' responses to `chunk.probe` for one chunk, for repair and for the
+/// census (the check that every referenced chunk is on its replica nodes). Nodes that did not
+/// respond have no entry. Pure.
 struct ChunkResponses {
     let chunk: ChunkID
     private(set) var presence: [NodeID: ProtoChunkPresence] = [:]
@@ -17,10 +18,11 @@ struct ChunkResponses {
         presence[node] = reply.presence[position]
         guard presence[node] == .present, let profile = chunk.profile else { return }
         let slot = Int(reply.slots[position])
+        // A fragment whose slot is outside the code is useless, so it counts as absent.
         if slot < profile.width { slots[node] = slot } else { presence[node] = .absent }
     }
 
-    /// Adds the responses of other nodes.
+    /// Adds the responses of other nodes. For a node in both, `other` wins.
     mutating func merge(_ other: Self) {
         presence.merge(other.presence) { $1 }
         slots.merge(other.slots) { $1 }

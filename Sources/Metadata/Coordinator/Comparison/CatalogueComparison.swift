@@ -17,10 +17,13 @@ struct CatalogueComparison: Sendable {
     private let context: CoordinatorContext
     private let records: ComparisonRecords
     private let peers: ComparisonPeers
+    /// The time between scheduled comparisons (`FSCK_INTERVAL`); `nil` if there are none.
     private let intervalMilliseconds: Int64?
 
     let checksums: ChecksumController
 
+    /// - Parameter witnesses: Confirms deletions on a second replica. Its context and integrity
+    ///   checks are shared with the comparison.
     init(_ witnesses: Witnesses, intervalMilliseconds: Int64?) {
         let context = witnesses.context
         let checks = witnesses.checks
@@ -36,6 +39,7 @@ struct CatalogueComparison: Sendable {
             call.respond { try await peers.handle(try $0.decode(), from: $0.peer.node) }
         }
         routes.on(.scrub) { call in
+            // Requests a new integrity check of each replica, and does not wait for the result.
             for range in context.consensus.ranges {
                 peers.witnesses.checks.hasPassed(range, within: 0, isUrgent: true)
             }
@@ -84,6 +88,8 @@ struct CatalogueComparison: Sendable {
             .compactMap { $0 }
     }
 
+    /// Describes a local replica that is damaged, or quarantined (out of use until it is rebuilt).
+    /// A suspended replica applies no entries.
     private func ownProblem(of range: RangeID) -> String? {
         let health = context.consensus.health(of: range)
         if health.isQuarantined {

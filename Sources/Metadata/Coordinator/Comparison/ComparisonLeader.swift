@@ -17,7 +17,9 @@ struct ComparisonLeader: Sendable {
     private static let checkStallMilliseconds: UInt64 = 600_000
 
     private let peers: ComparisonPeers
+    /// The time between scheduled comparisons (`FSCK_INTERVAL`); `nil` if there are none.
     private let intervalMilliseconds: Int64?
+    /// When each range's last round ended, in monotonic milliseconds.
     private var lastRounds: [RangeID: UInt64] = [:]
 
     private var context: CoordinatorContext { peers.context }
@@ -38,6 +40,8 @@ struct ComparisonLeader: Sendable {
         }
     }
 
+    /// `dstnode fsck` requests a comparison by raising `censusRequest`. That number is used only
+    /// while `follower`, this node's view of the system range's leader, is current.
     private func schedule(of range: RangeID) -> ComparisonSchedule? {
         peers.records[range].map {
             ComparisonSchedule(
@@ -73,6 +77,7 @@ struct ComparisonLeader: Sendable {
                 participants: known.intersection(replies.filter { !$0.value.isSuspended }.keys),
                 damaged: Set(replies.filter { $0.value.isDamaged && !$0.value.isRebuilding }.keys))
         }
+        // A follow-up, which rechecks damaged or unverified members, starts from the beginning.
         let checkpoint = schedule.checkpoint.flatMap {
             reason != .followUp && tally(among: Set(nodes: $0.participants)).canReachMajority
                 ? $0 : nil
@@ -103,11 +108,13 @@ struct ComparisonLeader: Sendable {
                     $0.censusRequest = schedule.request
                     $0.startedMs = schedule.now.milliseconds
                 })
-        // Watching nodes may have read the system range from the replica that differed.
+        // Other nodes may have cached the system range from a replica that differed, so have their
+        // watches (long polls for its changes) fetch the full state again.
         let last = schedule.last
         let restartsWatches = range == .system && !last.isUndecided && !last.differing.isEmpty
         let verdict = try await pass.run(
             restartsWatches: restartsWatches, skipsTables: isOnlyReplica && start.differing.isEmpty)
+        // A majority of the old voters proves nothing if the voters have changed meanwhile.
         guard let verdict,
             await context.consensus.state(of: range)?.voters == group.voters
         else {

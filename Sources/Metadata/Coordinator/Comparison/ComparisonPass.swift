@@ -20,11 +20,13 @@ struct ComparisonPass: Sendable {
     private let range: RangeID
     private let reason: ComparisonSchedule.Reason
     private(set) var tally: ComparisonTally
+    /// Where the pass resumes after an interruption, and the number of rows compared so far.
     private(set) var position: ProtoComparisonCheckpoint
     private var savedAt: UInt64
-    /// Whether this node applied any other entry during the last span.
+    /// Whether this node applied any entry besides the digest command during the last span.
     private var isBusy: Bool = true
-    /// The table in which a digest first differed; empty for the schema and the registers.
+    /// The table in which a digest first differed; empty for the schema and the store's counters,
+    /// and `nil` if none differed.
     private(set) var differingTable: String?
 
     private var context: CoordinatorContext { peers.context }
@@ -41,6 +43,10 @@ struct ComparisonPass: Sendable {
         self.tally = tally
     }
 
+    /// - Parameters:
+    ///   - restartsWatches: Whether nodes that follow the system range must fetch its full state
+    ///     again, because they may have read it from a replica that differed.
+    ///   - skipsTables: Whether to compare only the schema and the store's counters.
     /// - Returns: `nil` if leadership or the majority was lost.
     mutating func run(restartsWatches: Bool, skipsTables: Bool) async throws -> ComparisonTally
         .Verdict?

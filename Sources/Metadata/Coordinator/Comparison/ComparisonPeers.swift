@@ -4,13 +4,15 @@ import NIOCore
 import Wire
 
 /// The client and the server of `catalogue.digest`, the call by which coordinators compare and
-/// rebuild their catalogue replicas. It carries span digests, comparison results, and requests for
-/// snapshots, integrity checks and the confirmation of deletions.
+/// rebuild their catalogue replicas. It carries digests of spans of rows, comparison results, and
+/// requests for snapshots, integrity checks and the confirmation of deletions.
 struct ComparisonPeers: Sendable {
     private static let callTimeout = TimeAmount.seconds(3)
 
     let context: CoordinatorContext
     let records: ComparisonRecords
+    /// Runs a query on this replica as a *witness*, to confirm the leader's result before a
+    /// deletion. It also owns the integrity checks.
     let witnesses: Witnesses
 
     /// Sends a request to the nodes in parallel; they may include this one. Nodes that do not
@@ -43,6 +45,7 @@ struct ComparisonPeers: Sendable {
         }
     }
 
+    /// Every reply also reports the health of the local replica.
     func handle(_ request: ProtoDigestRequest, from node: NodeID) async throws -> ProtoDigestReply {
         let range = RangeID(rawValue: request.range)
         let consensus = context.consensus
@@ -58,8 +61,8 @@ struct ComparisonPeers: Sendable {
             reply.status = records[range] ?? known
         case .snapshotFrom(let index):
             do {
-                // A replica that differs must not be copied. Without a majority, however, all count
-                // as differing, and page checksums show which one is intact.
+                // A replica that differs must not be copied. If no majority agreed (`isUndecided`),
+                // however, all count as differing, and page checksums show which one is intact.
                 if known.differing.contains(context.me.data),
                     !known.isUndecided || consensus.store(of: range)?.hasChecksums != true
                 {
@@ -71,6 +74,7 @@ struct ComparisonPeers: Sendable {
             }
         case .witness(let witness):
             reply.response = try await witnesses.handle(witness, of: range)
+            // A hold pauses all background deletion.
             reply.isOnHold = !context.mirror.allowsDeletion
         case .checkWithinMs(let age):
             reply.isChecking = witnesses.checks.hasPassed(range, within: age, isUrgent: true) == nil

@@ -10,6 +10,7 @@ import Synchronization
 final class ComparisonRecords: Sendable {
     private let context: CoordinatorContext
     private let checks: ReplicaChecks
+    /// Whether comparisons run at an interval. If not, nothing is saved until one has run.
     private let isScheduled: Bool
     private let statuses = Mutex<[RangeID: ProtoComparisonStatus]>([:])
     private let thread = DiskThread(name: "comparison", jobCountMax: 256)
@@ -41,7 +42,7 @@ final class ComparisonRecords: Sendable {
     }
 
     /// Stores a status that is newer than the known one. If it says that the local replica differs
-    /// from the majority, that replica is quarantined: suspended until it is rebuilt.
+    /// from the majority, that replica is quarantined: taken out of use until it is rebuilt.
     func accept(_ status: ProtoComparisonStatus, of range: RangeID) async {
         let known = statuses.withLock { statuses -> ProtoComparisonStatus? in
             guard let known = statuses[range], status.supersedes(known) || status.continues(known)
@@ -50,6 +51,7 @@ final class ComparisonRecords: Sendable {
             return known
         }
         guard let known else { return }
+        // A status that only carries a later checkpoint has no new verdict to act on.
         guard status.supersedes(known) else { return await save(range) }
         context.consensus.comparisonCompleted(of: range)
         checks.requestComparison(of: range, false)

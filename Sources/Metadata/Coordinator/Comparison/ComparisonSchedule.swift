@@ -5,7 +5,8 @@ import Messages
 /// Decides when a range's leader compares the coordinators' replicas of that range. Pure.
 struct ComparisonSchedule: Sendable {
     enum Reason: Sendable {
-        /// A census was requested, as by `dstnode fsck`. A census request includes a comparison.
+        /// A census (a check of the chunks on storage nodes) was requested, as by `dstnode fsck`.
+        /// Such a request includes a comparison.
         case requested
         case scheduled
         /// A member reports damage or requests a comparison, or one that the last comparison did
@@ -19,14 +20,16 @@ struct ComparisonSchedule: Sendable {
     static let readErrorMilliseconds: Int64 = 60_000
     static let checkpointAgeMillisecondsMax: Int64 = 3_600_000
 
+    /// The result of the last comparison.
     let last: ProtoComparisonStatus
     /// The number of the newest census request; 0 if none is known.
     let request: UInt64
+    /// The time between scheduled comparisons (`FSCK_INTERVAL`); `nil` if there are none.
     let intervalMilliseconds: Int64?
     let now: WallTime
 
-    /// Any other number counts, not only a higher one: a damaged replica may have recorded a wrong
-    /// number.
+    /// Whether a request is pending. Any number other than the last comparison's counts, not only a
+    /// higher one: a damaged replica may have recorded a wrong number.
     var isRequested: Bool { request != 0 && request != last.censusRequest }
 
     /// Why a comparison is due; `nil` if none is.
@@ -84,6 +87,7 @@ extension ProtoComparisonStatus {
             && checkpoint.savedMs > other.checkpoint.savedMs
     }
 
+    /// Whether the node's replica differs from a majority that agrees.
     func ordersRebuild(of node: NodeID) -> Bool { !isUndecided && differing.contains(node.data) }
 
     /// The status that follows this one, without its times and totals.

@@ -46,7 +46,7 @@ struct ComparisonTally: Sendable {
         for (node, digest) in digests where participants.contains(node) && digest.error.isEmpty {
             groups[digest, default: []].insert(node)
         }
-        // A sole voter does not outvote its learner.
+        // A sole voter does not outvote its learner: if two replicas differ, either may be wrong.
         let agreed = groups.first {
             isMajority($0.value) && ($0.value.count > 1 || participants.count == 1)
         }

@@ -7,10 +7,10 @@ import NIOCore
 /// Replaces this coordinator's bad catalogue replicas, one at a time, with snapshots from other
 /// coordinators.
 ///
-/// A replica that a comparison has quarantined (suspended until it is rebuilt) is copied from one
-/// that the comparison verified. A replica that detected its own damage needs no verdict. If too
-/// few voters are healthy to reach one, or it is overdue, the source is any healthy replica with
-/// page checksums.
+/// A replica that a comparison has quarantined (taken out of use until it is rebuilt) is copied
+/// from one that the comparison verified. A replica that detected its own corruption first waits
+/// for a comparison too. If too few voters are healthy for one, or it is overdue, the source is any
+/// healthy replica with page checksums.
 struct ReplicaRebuilder: Sendable {
     private static let tick = Duration.milliseconds(500)
     /// The pause doubles with each failed round, because each attempt may copy a whole range.
@@ -18,6 +18,7 @@ struct ReplicaRebuilder: Sendable {
     /// The source times out sooner, and the next attempt resumes the transfer.
     private static let transferTimeout = TimeAmount.hours(7 * 24)
 
+    /// How long a damaged replica waits for a comparison before that is overdue.
     private static let verdictWaitMilliseconds: UInt64 = 60_000
 
     private let peers: ComparisonPeers
@@ -39,6 +40,7 @@ struct ReplicaRebuilder: Sendable {
             }
             var isDone = true
             for range in context.consensus.ranges {
+                // Request an integrity check of a snapshot that was installed without one.
                 if (context.consensus.store(of: range) as? SQLiteStore)?.takeCheckRequest() == true
                 {
                     peers.witnesses.checks.hasPassed(range, within: 0, isUrgent: true)
@@ -77,12 +79,16 @@ struct ReplicaRebuilder: Sendable {
         return others.filter { $0 != group.leader } + others.filter { $0 == group.leader }
     }
 
+    /// Tries the sources in order.
+    ///
+    /// - Returns: Whether the replica was rebuilt.
     private func rebuild(_ range: RangeID, from sources: [NodeID]) async throws -> Bool {
         for source in sources {
             let metadata: Logger.Metadata = [
                 "range": "\(range)", "source": "\(context.name(of: source))",
             ]
             do {
+                // Only a quarantined replica can be replaced. A source may take over as leader.
                 try await context.consensus.quarantine(range, successors: Set(sources))
                 try await context.consensus.rebuild(range, from: source) { index in
                     let request = ProtoDigestRequest.with {

@@ -7,7 +7,8 @@ import Core
 /// clock may be behind, and this node's clock may be ahead. So the grace period runs from when this
 /// node first saw the row, by the monotonic clock. Followers sample the queue too, so that a new
 /// leader can continue without waiting again. A restart loses the samples, which delays the first
-/// rows, at most until the range's sweep fence has passed them by the grace period.
+/// rows, at most until the range's sweep fence (a replicated time that trails two nodes' clocks) is
+/// a grace period past their timestamps.
 struct GarbageCursor {
     /// How often the end of the queue is sampled per grace period. Sampling delays a row by up to
     /// about a quarter of that period.

@@ -15,7 +15,9 @@ import Wire
 /// copying the partition, is retried after all other rows.
 struct GarbageWorker: Sendable {
     let consensus: any Consensus
+    /// Has a second catalogue replica confirm a query result before anything is deleted.
     let witnesses: any Witnessing
+    /// This node's in-memory copy of the system range, with the cluster map. It may lag.
     let mirror: SystemMirror
     let pool: WirePool
     let clocks: any Clocks
@@ -41,6 +43,7 @@ struct GarbageWorker: Sendable {
         var removed = 0
         for _ in 0..<CoordinatorLimits.garbagePagesPerRound {
             let query = ProtoRangeQuery.with {
+                // No upper limit on the row number: the rows are filtered by age below.
                 $0.listGarbage.knownRow = .max
                 $0.listGarbage.afterRow = cursor.after
                 $0.listGarbage.limit = UInt32(CoordinatorLimits.garbageRowsPerPage)
@@ -59,13 +62,14 @@ struct GarbageWorker: Sendable {
         return removed
     }
 
-    /// Whether the sweep fence proves that the row is older than the grace period. This keeps
-    /// garbage collection going when coordinators restart more often than once per grace period.
+    /// Whether the sweep fence, the cut-off time before which the range accepts no new chunks,
+    /// proves that the row is older than the grace period. This keeps garbage collection going when
+    /// coordinators restart more often than once per grace period.
     ///
     /// - Parameter fence: The range's sweep fence in seconds, which lies `SWEEP_AGE` before the
     ///   earlier of two nodes' clocks. A gateway whose clock is that far behind cannot overwrite
-    ///   anything. A fence in the future comes from clocks that have since been corrected, and
-    ///   proves nothing.
+    ///   anything, which limits how wrong a row's timestamp can be. A fence in the future comes
+    ///   from clocks that have since been corrected, and proves nothing.
     private func isPastGrace(_ row: ProtoGarbageRow, by fence: UInt32) -> Bool {
         let fence = Int64(fence) * 1000
         return fence <= clocks.wall.milliseconds && row.queuedMs < fence - graceMilliseconds
@@ -104,6 +108,7 @@ struct GarbageWorker: Sendable {
         }
         let failed = unresponsive.union(await delete(chunksByNode))
         unresponsive = failed
+        // If a partition moved meanwhile, a new replica node may have a copy that was not deleted.
         let after = try await newest.state(since: before)
         let done = rows.filter { row in
             row.chunks.compactMap { ChunkID(bytes: $0) }.allSatisfy { chunk in

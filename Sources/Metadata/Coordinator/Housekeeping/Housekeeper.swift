@@ -96,6 +96,7 @@ struct Housekeeper: Sendable {
         try await clocks.tick(every: Self.idlePause)
     }
 
+    /// - Returns: The number of rows that the round completed; 0 if it failed.
     private func attempt(
         _ name: String, _ range: RangeID, _ round: (RangeID) async throws -> Int
     ) async -> Int {

@@ -6,8 +6,9 @@ import Wire
 
 /// Reads the current cluster state from the system range's leader.
 ///
-/// Background jobs act on the local `SystemMirror`, which may lag. Before they record their work as
-/// done, they use this type to check that the cluster map has not changed.
+/// Background jobs act on `SystemMirror`, this node's in-memory copy of the system range, which may
+/// lag. Before they record their work as done, they use this type to check that the cluster map has
+/// not changed.
 struct LeaderStateReader: Sendable {
     let consensus: any Consensus
     let mirror: SystemMirror

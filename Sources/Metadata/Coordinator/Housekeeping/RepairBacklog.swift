@@ -4,8 +4,9 @@ import Synchronization
 
 /// The size and age of one range's repair queue, which lists missing copies of chunks.
 struct RepairCount: Equatable, Sendable {
+    /// The number of missing copies.
     var copies: UInt64 = 0
-    /// The age of the chunk that has been queued longest; 0 if the queue is empty.
+    /// The age, since its creation, of the first chunk in the queue; 0 if the queue is empty.
     var seconds: UInt64 = 0
 
     /// Reads the local replica, which may lag.

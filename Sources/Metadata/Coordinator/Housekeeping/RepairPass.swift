@@ -11,7 +11,7 @@ struct RepairJob: Sendable, Equatable {
     let node: NodeID
     /// The chunk is no longer referenced, so the row can be dropped without a repair.
     var isUnreferenced = false
-    /// Counts the replica nodes that are up and have no row for this chunk.
+    /// The chunk's presumed copies: replica nodes that are up and have no queued repair of it.
     var redundancy = Redundancy(available: 0)
     /// One more failure would lose the chunk.
     var isLastCopy = false

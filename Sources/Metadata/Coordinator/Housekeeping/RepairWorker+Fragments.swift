@@ -15,16 +15,19 @@ extension RepairWorker {
     /// Probes the replica nodes, and has each one that lacks a distinct fragment pull one. A node
     /// that is down keeps the rows in the queue, but does not delay the repair on the other nodes.
     ///
-    /// - Parameter jobs: Jobs of one batch, whose node either has an intact fragment or is no
-    ///   longer a replica node of the partition.
+    /// - Parameters:
+    ///   - jobs: Jobs of one batch, whose node either has an intact fragment or is no longer a
+    ///     replica node of the partition.
+    ///   - failedNodes: Nodes that have failed recently, and get no requests.
     func completeFragments(
         of jobs: [RepairJob], by map: ClusterState, without failedNodes: Set<NodeID>,
         _ outcome: inout Outcome
     ) async throws(NodeFailure) {
         guard let first = jobs.first else { return }
         let replicaNodes = map.place(of: first.chunk).nodes
-        // Without a spare node, a lost one keeps its slot indefinitely. Its replacement rebuilds
-        // the whole slot, so the rows of other replica nodes do not wait for it.
+        // The nodes that must have their fragments before the rows leave the queue. Without a spare
+        // node, one that is marked lost keeps its slot indefinitely. Its replacement rebuilds the
+        // whole slot, so the rows of other replica nodes do not wait for it.
         let required = replicaNodes.filter { node in
             let membership = map.nodes[node]?.membership
             return membership == .member || membership == .draining

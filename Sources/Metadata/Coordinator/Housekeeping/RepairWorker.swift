@@ -27,14 +27,16 @@ struct RepairCursor {
     var noSourceCount = 0
 }
 
-/// Restores copies that a write could not store, or that a census found missing. It works through
-/// the repair queues of the ranges that this node leads. Each row names a chunk and a storage node
-/// that lacks it, and that node is told to pull the chunk from the other replica nodes.
+/// Restores copies that a write could not store, or that a census (the periodic check of all
+/// referenced chunks) found missing. It works through the repair queues of the ranges that this
+/// node leads. Each row names a chunk and a storage node that lacks it, and that node is told to
+/// pull the chunk from the other replica nodes.
 ///
 /// A row leaves the queue only when all replica nodes in the current cluster map have their copies,
 /// or when the chunk is no longer referenced.
 struct RepairWorker: Sendable {
     let consensus: any Consensus
+    /// This node's in-memory copy of the system range, with the cluster map. It may lag.
     let mirror: SystemMirror
     let backlog: RepairBacklog
     let pool: WirePool
@@ -143,7 +145,8 @@ struct RepairWorker: Sendable {
         }
         let good = await repair(RepairPass.batches(of: wanted, map: before), before, &cursor, end)
         // Rows of unreferenced chunks need no confirmation. A node that joined the partition after
-        // a chunk's deletion has no tombstone for it, and could never report it as deleted.
+        // a chunk's deletion has no tombstone (record of the deletion) for it, and could never
+        // report it as deleted.
         let done = try await (jobs.filter(\.isUnreferenced) + unmoved(good, by: before)).map(\.row)
         guard !done.isEmpty else { return 0 }
         let result = await SystemProposal.propose(range, consensus, clocks, logger) {
@@ -155,7 +158,8 @@ struct RepairWorker: Sendable {
         return done.count
     }
 
-    /// - Returns: The jobs whose partitions have not moved since `before`.
+    /// - Returns: The jobs whose partitions have not moved since `before`. After a move, a new
+    ///   replica node may still lack the chunk.
     private func unmoved(_ jobs: [RepairJob], by before: ClusterState) async throws -> [RepairJob] {
         guard !jobs.isEmpty else { return [] }
         let after = try await newest.state(since: before)
@@ -199,7 +203,10 @@ struct RepairWorker: Sendable {
         return good
     }
 
-    /// - Parameter jobs: One batch from ``RepairPass/batches(of:map:)``.
+    /// - Parameters:
+    ///   - jobs: One batch from ``RepairPass/batches(of:map:)``.
+    ///   - present: Rows whose own node has already confirmed its copy.
+    ///   - failedNodes: Nodes that have failed recently, and get no requests.
     private func repair(
         _ jobs: [RepairJob], by map: ClusterState, _ present: Set<UInt64>,
         without failedNodes: Set<NodeID>
@@ -250,7 +257,8 @@ struct RepairWorker: Sendable {
 
     /// Has `node` fetch the chunks that it lacks from the other replica nodes.
     ///
-    /// - Returns: The jobs for whose chunk the node has an intact copy or a tombstone afterwards.
+    /// - Returns: The jobs for whose chunk the node has an intact copy afterwards, or a record that
+    ///   it was deleted.
     func pull(
         _ jobs: [RepairJob], to node: NodeID, of replicaNodes: [NodeID]
     ) async throws(NodeFailure) -> [RepairJob] {

@@ -6,14 +6,15 @@ import Messages
 struct StaleUploadCursor {
     /// The last upload examined; empty at the start of a scan.
     var after = ProtoAbortUpload()
-    /// The range's sweep fence in seconds, from the last response; 0 before the first. The fence
-    /// only rises, so an outdated value can only delay an expiry.
+    /// The range's sweep fence, a replicated time that trails the clocks and serves here as a check
+    /// on this node's clock. In seconds, from the last response; 0 before the first. The fence only
+    /// rises, so an outdated value can only delay an expiry.
     var fence: UInt32 = 0
 }
 
 /// Aborts multipart uploads that have been idle for too long, in the ranges that this node leads.
-/// Their clients are gone, and their parts take up space that no object listing shows. A second
-/// catalogue replica must confirm that the uploads are stale.
+/// Their clients are gone, and their parts take up space that no object listing shows. A witness (a
+/// second catalogue replica) must confirm that the uploads are stale.
 struct StaleUploadWorker: Sendable {
     let consensus: any Consensus
     let witnesses: any Witnessing

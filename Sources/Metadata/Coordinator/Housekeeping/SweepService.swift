@@ -5,8 +5,9 @@ import Messages
 import NIOCore
 import Wire
 
-/// Serves `catalogue.sweep` for a range that this node leads. A storage node sends chunk ids, and
-/// the response lists those that are unreferenced and older than the range's sweep fence.
+/// Serves `catalogue.sweep` for a range that this node leads. In a *sweep*, a storage node deletes
+/// chunks that no object references, such as those of an interrupted upload. It sends chunk ids,
+/// and the response lists those that are unreferenced and older than the range's sweep fence.
 ///
 /// The sweep fence is a cut-off time: the range refuses new references to chunks created before it.
 /// A chunk that every range reports can therefore be deleted; decision 7 has the proof.
@@ -18,14 +19,15 @@ struct SweepService: Sendable {
     /// How far the sweep fence lags behind the clocks (`SWEEP_AGE`).
     let ageMilliseconds: Int64
 
-    /// Responds only if a second catalogue replica confirms the unreferenced chunks. On request, it
-    /// also reports whether the range has passed a recent integrity check.
+    /// Responds only if a witness (a second catalogue replica) confirms the unreferenced chunks. On
+    /// request, it also reports whether the range has passed a recent integrity check.
     func handle(
         _ request: ProtoSweepRequest, deadline: NIODeadline
     ) async throws -> ProtoSweepReply {
         var reply = try await localResponse(request, deadline: deadline)
         guard reply.status == .done else { return reply }
         let range = RangeID(rawValue: request.range)
+        // The number of data ranges, all of which must report a chunk before it is deleted.
         reply.rangeCount = UInt32(consensus.ranges.count - 1)
         do {
             if request.hasCheckWithinMs {

@@ -5,9 +5,10 @@ import Wire
 /// Serves `catalogue.unreferenced` for a range that this node leads: reports which of the given
 /// chunks the range does not reference.
 ///
-/// It uses the sweep's messages but ignores the sweep fence, the cut-off time before which chunks
-/// can gain no reference. A reported chunk may therefore still become referenced. The response is
-/// meant for salvage, and never justifies a deletion.
+/// It shares its messages with `SweepService`, which finds chunks to delete, but ignores the sweep
+/// fence, the cut-off time before which chunks can gain no reference. A reported chunk may
+/// therefore still become referenced. The response is meant for salvage (rescuing data that the
+/// catalogue has lost), and never justifies a deletion.
 struct UnreferencedService: Sendable {
     let context: CoordinatorContext
 

@@ -2,9 +2,10 @@ import Core
 import Logging
 import Messages
 
-/// Backfills bucket usage with the objects and uploads that were written before feature version 3.
-/// `Housekeeper` runs it for the ranges that this node leads. The position is part of the range's
-/// replicated state, so a new leader continues from it.
+/// Backfills bucket usage with the objects and uploads that were written before feature version 3
+/// (`FeatureVersion.recovery`), which introduced usage counters. `Housekeeper` runs it for the
+/// ranges that this node leads. The position is part of the range's replicated state, so a new
+/// leader continues from it.
 struct UsageWorker: Sendable {
     enum Progress { case unknown, counting, done }
 

@@ -10,12 +10,13 @@ import Synchronization
 final class ChecksumController: Sendable {
     private static let tick: Duration = .milliseconds(250)
     private static let retryPause: Duration = .seconds(30)
-    /// How long a new file needs no comparison after the start, and how long failed conversions are
-    /// retried before another comparison is required.
+    /// How long after start-up a file that this process created needs no comparison, and how long
+    /// failed conversions are retried before another comparison is required.
     private static let trustMilliseconds: UInt64 = 3_600_000
 
     private let context: CoordinatorContext
     private let checks: ReplicaChecks
+    /// The result of each range's last comparison.
     private let records: ComparisonRecords
     /// Why a range has no checksums yet.
     private let blockers: Mutex<[RangeID: String]> = Mutex([:])
@@ -26,7 +27,7 @@ final class ChecksumController: Sendable {
         self.records = records
     }
 
-    /// For `dstnode status`.
+    /// For `dstnode status`: why the first such range has no checksums yet.
     var notes: [String] {
         blockers.withLock { $0 }.sorted { $0.key < $1.key }.prefix(1).map {
             "its catalogue replica of \($0) has no page checksums yet: \($1)"

@@ -4,8 +4,8 @@ import Messages
 /// Recognizes a write of new chunks that a data range has refused.
 ///
 /// The gateway deletes those chunks after a refusal. A replica without page checksums may have
-/// refused because of undetected damage, so `RaftHost` first has a second replica confirm that one
-/// of the chunks is unreferenced (decision 61).
+/// refused, because of undetected corruption, a write that the others accepted. So `RaftHost` first
+/// has a second replica confirm that one of the chunks is unreferenced (decision 61).
 enum RefusedWrite {
     /// One of the new chunks of a range's command, if the command was refused and has any.
     static func chunk(of command: Data, result: [UInt8]) -> Data? {

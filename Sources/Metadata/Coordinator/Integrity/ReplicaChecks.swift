@@ -5,8 +5,9 @@ import SQLite
 import Synchronization
 
 /// Runs the integrity checks of this coordinator's catalogue replicas on demand, one at a time, and
-/// caches their results. Damage is reported to the replica's Raft group. It also records which
-/// replicas need a comparison with those of the other coordinators.
+/// caches their results. A check verifies the pages and tables of a range's SQLite file, and
+/// reports corruption to `consensus`. It also records which replicas need a comparison with those
+/// of the other coordinators.
 final class ReplicaChecks: Sendable {
     /// Times are monotonic milliseconds.
     private struct Record {
@@ -18,8 +19,8 @@ final class ReplicaChecks: Sendable {
         var steps: UInt64?
     }
 
-    /// The checks that deletions request start at least this many check durations apart, so they
-    /// take at most about a tenth of the time.
+    /// Checks that background jobs request before they delete start at least this many check
+    /// durations apart, so they take at most about a tenth of the time.
     private static let pauseFactor: Int64 = 10
     private static let attemptsMax: Int = 3
     private static let pollPause: Duration = .milliseconds(20)
@@ -42,7 +43,8 @@ final class ReplicaChecks: Sendable {
     /// requests a check.
     ///
     /// - Parameter isUrgent: Whether to skip the pause after the previous check.
-    /// - Returns: `nil` until there is a result.
+    /// - Returns: `nil` until there is a result, so the caller polls; `false` if the check failed
+    ///   or the replica is not open.
     @discardableResult
     func hasPassed(_ range: RangeID, within age: UInt64, isUrgent: Bool) -> Bool? {
         guard context.consensus.store(of: range) != nil else { return false }
@@ -81,6 +83,7 @@ final class ReplicaChecks: Sendable {
         }
     }
 
+    /// Sets or clears this node's request that the range's leader compare its replicas.
     func requestComparison(of range: RangeID, _ isWanted: Bool = true) {
         update(range) { $0.wantsComparison = isWanted }
     }
@@ -124,7 +127,8 @@ final class ReplicaChecks: Sendable {
         return false
     }
 
-    /// While this node's replicas apply writes, the check sleeps for as long as it works.
+    /// While this node's replicas apply writes, the check sleeps after each step for as long as
+    /// that step took. Simulations (`ProcessOverrides.replacement`) do not sleep.
     private func check(_ store: SQLiteStore, of range: RangeID, until interruption: Interruption)
         throws
     {

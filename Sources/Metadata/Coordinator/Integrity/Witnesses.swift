@@ -14,7 +14,8 @@ protocol Witnessing: Sendable {
     /// - Parameter agrees: Whether a witness's response, which may reflect a later state, supports
     ///   the deletion.
     /// - Returns: The response that agreed. `nil` if there is no witness and this node is the only
-    ///   voter, whose replica has page checksums or has passed a recent integrity check.
+    ///   voter, whose replica has page checksums or has passed a recent integrity check. The caller
+    ///   may then delete on its own result.
     /// - Throws: If nothing may be deleted at present.
     @discardableResult
     func confirm(
@@ -33,7 +34,8 @@ enum Unconfirmed: String, Error, CustomStringConvertible {
     var description: String { rawValue }
 }
 
-/// Implements both sides of a confirmation: the leader's request and the witness's response.
+/// Implements both sides of a confirmation: the leader's request and the witness's response. A
+/// witness is another coordinator's replica, which runs the same query.
 struct Witnesses: Witnessing {
     private static let timeout: TimeAmount = .seconds(3)
 
@@ -50,6 +52,7 @@ struct Witnesses: Witnessing {
         }.map { try ProtoRangeResponse(serializedBytes: $0) }
     }
 
+    /// Also installs the check that `consensus` runs before it reports a write as refused.
     func addRoutes(to routes: inout WireRoutes) {
         routes.on(.confirmedQuery) { call in call.respond { try await handleQuery($0) } }
         consensus.confirmRefusals { await isUnreferenced($1, in: $0) }
@@ -80,7 +83,8 @@ struct Witnesses: Witnessing {
             await consensus.query(range, Array(request.query), deadline: call.deadline))
         guard reply.status == .done else { return reply }
         do {
-            // Only gateways need the witness to check the hold. A coordinator has its own copy.
+            // A gateway relies on the witness to check for a hold, the pause of all background
+            // deletion. A coordinator checks its own replica of the system range.
             _ = try await confirm(request.query, of: range, heedsHold: call.peer.role == .gateway) {
                 $0 == reply.response
             }
@@ -91,7 +95,8 @@ struct Witnesses: Witnessing {
     }
 
     /// Whether the chunk of a refused write is confirmed as unreferenced (`RefusedWrite`). If the
-    /// other coordinators are too old to be witnesses, the refusal stands, as in their release.
+    /// other coordinators are too old to be witnesses, the result is `true`: their release does not
+    /// confirm refusals either.
     private func isUnreferenced(_ chunk: Data, in range: RangeID) async -> Bool {
         do {
             let query: Data = try ProtoRangeQuery.with {
@@ -142,6 +147,8 @@ struct Witnesses: Witnessing {
                 checks.requestComparison(of: range)
             }
         }
+        // No witness agreed. Only a sole voter that no learner contradicts may go on, and only if
+        // page checksums or a recent integrity check would have revealed corruption.
         guard voters.isEmpty, failure != .disputed else { throw failure }
         if !store.hasChecksums { try await checks.requireRecentPass(of: range) }
         return nil

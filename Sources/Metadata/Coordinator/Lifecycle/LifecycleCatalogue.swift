@@ -30,7 +30,8 @@ struct LifecycleCatalogue: Sendable {
     let range: RangeID
 
     /// The bucket's lifecycle configuration, read from the system range's leader and confirmed by a
-    /// second replica.
+    /// second replica. `revision` is that of all the bucket's configuration documents; pass it to
+    /// `expire` and `abort`.
     func rules() async throws -> (document: [UInt8], revision: UInt64) {
         let response = try await context.confirmedResponse(
             to: .with { $0.getDocuments.bucket = bucket.id })
@@ -101,7 +102,9 @@ struct LifecycleCatalogue: Sendable {
         return counts
     }
 
-    /// Reads from the system range's leader, because the local mirror may lack a hold or new rules.
+    /// Throws if the cluster is on hold, or the bucket or its documents have changed since
+    /// `revision`. It reads from the system range's leader, because the mirror (this node's
+    /// in-memory copy of that range) may lack a hold or new rules.
     private func confirm(_ revision: UInt64) async throws {
         let state = try await newest.state(since: context.mirror.state)
         let current = state.bucketsByName[bucket.name]

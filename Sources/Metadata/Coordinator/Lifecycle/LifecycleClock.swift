@@ -12,6 +12,7 @@ struct LifecycleClock {
     private static let deadline = TimeAmount.seconds(2)
 
     private let context: CoordinatorContext
+    /// The storage nodes' median time in milliseconds since 1970, and when it was taken.
     private var sample: (time: Int64, at: MonotonicTime)?
     /// The index of the first storage node to sample. It advances after a node fails to respond, so
     /// that other nodes get a turn.
@@ -45,6 +46,7 @@ struct LifecycleClock {
         return WallTime(milliseconds: min(own - Int64(age), sample.time) + Int64(age))
     }
 
+    /// Storage nodes that the system range's leader does not report as unresponsive.
     private var timeSources: [NodeID] {
         let liveness = context.follower.state.liveness
         let nodes = context.mirror.state.nodes(of: .storage).filter {

@@ -8,7 +8,9 @@ package struct LifecycleCounts: Equatable, Sendable {
     /// Current versions that were deleted, or replaced by a delete marker.
     package var current = 0
     package var noncurrent = 0
+    /// Delete markers that were removed because no other version remained.
     package var markers = 0
+    /// Multipart uploads that were aborted.
     package var uploads = 0
     /// The size of the versions that were removed permanently.
     package var bytes: UInt64 = 0

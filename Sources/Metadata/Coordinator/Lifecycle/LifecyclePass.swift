@@ -28,6 +28,7 @@ struct LifecyclePass {
         self.revision = revision
     }
 
+    /// Sets when the next pass is due. Later calls during the same pass have no effect.
     mutating func begin(nextDueAt: Int64) { self.nextDueAt = self.nextDueAt ?? nextDueAt }
 
     mutating func advance(past page: ProtoWalkPage) {

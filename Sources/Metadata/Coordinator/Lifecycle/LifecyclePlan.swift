@@ -22,7 +22,8 @@ struct LifecyclePlan {
             guard let version = LifecycleVersion(found), let due = rules.expiry(of: version),
                 due.time <= now
             else { continue }
-            // A delete marker may cover a locked current version.
+            // Only noncurrent versions are skipped. Expiring a current version just adds a delete
+            // marker, which a lock permits.
             let head = found.head
             if !found.isLatest, head.legalHold == .on || head.retention.untilMs > now.milliseconds {
                 lockedCount += 1

@@ -26,7 +26,7 @@ package struct LifecycleSettings: Sendable {
 
     /// The milliseconds from the start of one pass over a bucket to the next. Versions become due
     /// at midnight UTC, so one pass a day finds them all. With another `LIFECYCLE_DAY`, there are
-    /// four passes a day, at least a second apart.
+    /// four passes per such day, at least a second apart.
     func interval(afterPassAt now: WallTime) -> Int64 {
         guard day == .real else { return max(1_000, dayMilliseconds / 4) }
         return dayMilliseconds - now.milliseconds % dayMilliseconds + Self.marginMilliseconds

@@ -8,7 +8,8 @@ import S3Lifecycle
 /// deletes, a witness (a second catalogue replica) must confirm what is due.
 ///
 /// Buckets that are due take turns of limited length, so a large bucket delays no other. If no
-/// bucket has rules, the worker sends no requests.
+/// bucket has rules, the worker sends no requests. It does nothing while the cluster is on hold,
+/// which pauses all background deletion.
 struct LifecycleWorker {
     private let context: CoordinatorContext
     private let witnesses: Witnesses
@@ -47,6 +48,9 @@ struct LifecycleWorker {
         }
     }
 
+    /// The buckets in this node's ranges whose pass is due or whose configuration has changed, by
+    /// the mirror (this node's in-memory copy of the system range). Buckets that are being migrated
+    /// or restored are skipped. It also updates `passes` and the metrics.
     private mutating func dueBuckets() -> [LifecycleCatalogue] {
         let state = context.mirror.state
         if state.revision != configured.revision {
@@ -103,6 +107,7 @@ struct LifecycleWorker {
         }
     }
 
+    /// - Returns: Whether the turn's time ran out before the pass was finished.
     private mutating func turn(
         _ target: LifecycleCatalogue, _ pass: inout LifecyclePass
     ) async throws -> Bool {
@@ -147,6 +152,7 @@ struct LifecycleWorker {
             let response = try await witnesses.confirm(query, of: target.range) {
                 shared(with: $0).count > 0
             }
+            // Without a response, this node is the only voter, and its own plan stands.
             plan = response.map(shared) ?? own
         }
         let group = CoordinatorLimits.lifecycleAbortsInFlight

@@ -21,9 +21,11 @@ extension CatalogueRebuild {
 
         package var node: NodeID
         package var cluster: ClusterID
+        /// A number that each restore or recovery of the cluster raises; 0 if unknown.
         package var incarnation: UInt64
         /// Empty if the log is discarded.
         package var positions: [Position] = []
+        /// Opened read-only; `nil` if the log is discarded.
         var log: RaftLog?
     }
 
@@ -31,7 +33,7 @@ extension CatalogueRebuild {
     ///
     /// - Parameters:
     ///   - logDisk: Replaces `raft-log/` in simulations.
-    ///   - discardsLog: Whether to continue from the catalogue files alone.
+    ///   - discardsLog: Whether to ignore the Raft log, and lose the writes that only it has.
     package func survivor(
         logDisk: (any LogDisk)? = nil, discardsLog: Bool = false
     ) throws -> Survivor {
@@ -57,7 +59,8 @@ extension CatalogueRebuild {
         return survivor
     }
 
-    /// Copies the survivor's catalogue and applies its whole log to the copy. Damage is an error.
+    /// Copies the survivor's catalogue and applies its whole log to the copy. It throws if a file
+    /// is damaged. To repair such a file, call ``beginRecovery()`` and ``stage(_:of:)`` instead.
     package func stageSurvivor(_ survivor: Survivor) throws {
         try beginRecovery()
         try stage(.system, of: survivor)

@@ -6,8 +6,10 @@ import Raft
 import RaftLog
 import SQLite
 
-/// The steps of `dstnode recover` for a range whose file is damaged. The caller tries the lossless
-/// `repairExactly` first, and `repairWithLoss` only if that fails. See <doc:CatalogueRebuilding>.
+/// The steps of `dstnode recover` for a range whose file is damaged. The `survivor` is the stopped
+/// coordinator that is being recovered, and a Raft log's `mark` is the position just before its
+/// first entry. The caller tries the lossless `repairExactly` first, and `repairWithLoss` only if
+/// that fails. See <doc:CatalogueRebuilding>.
 extension CatalogueRebuild {
     /// Describes the objects that own these chunks.
     package typealias OwnerSearch = ([ChunkID]) throws -> [RepairCandidate]
@@ -35,11 +37,13 @@ extension CatalogueRebuild {
     }
 
     /// Tries the repairs that lose nothing: replaying the whole Raft log onto an empty file or onto
-    /// the range's spare copy, or correcting flipped bits in the file itself.
+    /// the range's spare copy (an older snapshot of its file), or correcting flipped bits in the
+    /// file itself.
     ///
     /// - Returns: A description of the source that worked; `nil` if none did.
     package func repairExactly(_ range: RangeID, of survivor: Survivor) throws -> String? {
         try keepOriginals(of: range)
+        // A log that was never truncated holds the range's whole history.
         if survivor.log?.group(range)?.mark.position.index == .zero {
             try SQLiteStore.remove(path: stagedPath(of: range))
             try SQLiteStore.open(
@@ -68,8 +72,9 @@ extension CatalogueRebuild {
     /// Salvages the readable rows of a data range. The system range, and a data range whose file is
     /// empty or missing, fall back to an older copy instead.
     ///
-    /// - Parameter backup: The range's file from the newest backup.
-    /// - Returns: A report of what was lost or reconstructed.
+    /// - Parameter backup: The path of the range's file from the newest backup; `nil` without one.
+    /// - Returns: A report of what was lost or reconstructed. Some findings need the operator's
+    ///   consent before the commit.
     package func repairWithLoss(
         _ range: RangeID, of survivor: Survivor, backup: String?, owners: OwnerSearch
     ) throws -> [RepairFinding] {
@@ -104,7 +109,7 @@ extension CatalogueRebuild {
     }
 
     /// Copies the readable rows to a new file, and looks for the lost ones in the backup, the Raft
-    /// log and the owner records stored with the chunks.
+    /// log and the owner records, which are stored with each chunk and name its object.
     private func rescueRows(
         of range: RangeID, _ log: RaftLog?, backup: String?, owners: OwnerSearch
     ) throws -> [RepairFinding] {
@@ -141,6 +146,7 @@ extension CatalogueRebuild {
             for candidate in try owners(repair.chunksToIdentify()) { try repair.offer(candidate) }
         }
         // If the applied index is lost, assume the log's end, so that no entry is applied twice.
+        // That index was in the table `registers`, with the store's other counters.
         let last = group?.last ?? LogPosition(index: LogIndex(rawValue: 1), term: Term(rawValue: 1))
         let term: Term? = applied == 0 ? nil : log?.term(range, at: LogIndex(rawValue: applied))
         return try repair.finish(
@@ -151,8 +157,8 @@ extension CatalogueRebuild {
 
     /// Checks the staged file and applies the rest of the log to it.
     ///
-    /// - Returns: `false` if the file is damaged or beyond `indexMax`, or the log does not continue
-    ///   it.
+    /// - Returns: `false` if the file is damaged, its applied index exceeds `indexMax`, or the log
+    ///   does not continue it.
     private func completes(_ range: RangeID, of survivor: Survivor, indexMax: UInt64 = .max) throws
         -> Bool
     {

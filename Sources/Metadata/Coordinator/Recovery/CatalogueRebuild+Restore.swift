@@ -48,6 +48,7 @@ extension CatalogueRebuild {
             let groups = try? RaftLog.groups(on: disk), !groups.isEmpty
         else { return false }
         return groups.values.allSatisfy {
+            // No vote, no entries after the log's start (`mark`), and this node as the only voter.
             $0.hardState.votedFor == nil && $0.last == $0.mark.position
                 && $0.mark.membership == Membership(voters: [node])
         }

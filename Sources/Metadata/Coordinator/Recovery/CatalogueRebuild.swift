@@ -6,7 +6,8 @@ import Raft
 import RaftLog
 
 /// Turns one file per range into the data directory of a new coordinator that is its cluster's only
-/// voter: the core of `dstnode restore` and `dstnode recover`. See <doc:CatalogueRebuilding>.
+/// voter: the core of `dstnode restore` and `dstnode recover`. The files come from a backup, or
+/// from a *survivor*: a stopped coordinator whose data remains. See <doc:CatalogueRebuilding>.
 ///
 /// The files are prepared in a staging directory, and replace the old ones at the commit. Call:
 ///
@@ -21,7 +22,8 @@ package struct CatalogueRebuild: Sendable {
         package enum Kind: String, Sendable, Codable { case restore, recover }
 
         package var kind: Kind
-        /// The reason shown for the hold. It names the backup and its time, or the survivor.
+        /// The reason shown for the hold, the pause of background deletion that follows a rebuild.
+        /// It names the backup and its time, or the survivor.
         package var reason: String
 
         package init(_ kind: Kind, reason: String) {
@@ -50,19 +52,21 @@ package struct CatalogueRebuild: Sendable {
         package var node: NodeID
         package var cluster: ClusterID
         /// The number by which nodes refuse the old, lower-numbered coordinators. It is also the
-        /// new timeline.
+        /// new timeline, the id of the history that continues from the staged catalogue.
         package var incarnation: UInt64
-        /// The active feature version was older, and has been raised.
+        /// Whether the rebuild had to raise the feature version to `FeatureVersion.recovery`.
         package var finalizedUpgrade: Bool
     }
 
     static let originFile = "recovery.json"
-    /// The first start replaces this segment with one of the usual size.
+    /// The size of the new Raft log's segment. The node's first start replaces it with one of the
+    /// usual size.
     private static let segmentBytes = 1 << 20
 
     package var directory: StagedDirectory
     package var supportedVersions = SupportedFeatureVersions.current
-    /// A lower bound for the new incarnation, in case this clock is behind an earlier restore's.
+    /// A lower bound for ``Outcome/incarnation``, in case this clock is behind an earlier
+    /// restore's.
     package var incarnationMin: UInt64 = 0
     /// An empty disk for the new Raft log, instead of `raft-log/`; for simulations.
     package var newLogDisk: (any LogDisk)?
@@ -177,6 +181,7 @@ package struct CatalogueRebuild: Sendable {
         (try? FormationStore(directory: directory.path).load())?.proposal?.incarnation ?? 0
     }
 
+    /// Refuses a catalogue of another cluster, or one in which the new coordinator's name is taken.
     private func check(_ state: ProtoChanges, for node: Node) throws -> ClusterID {
         guard let cluster = ClusterID(bytes: state.cluster) else {
             throw RebuildError.noReplica(.system)
@@ -216,6 +221,7 @@ package struct CatalogueRebuild: Sendable {
         }
     }
 
+    /// Writes a Raft log without entries, in which each range continues from the given position.
     private func writeLog(startingAt marks: [(RangeID, SnapshotMark)]) throws {
         let path = directory.stagingPath + "/raft-log"
         try directory.makeDirectory(path)

@@ -10,8 +10,12 @@ import Wire
 struct MarkCompareService: Sendable {
     let consensus: any Consensus
     let history: any LogHistory
+    /// This node's in-memory copy of the system range.
     let mirror: SystemMirror
 
+    /// Lists the ranges whose entry this node has, and those that it leads without having it. A
+    /// request with `isAheadOfLeader` instead stops this process: its catalogue is newer than the
+    /// leader's, which would overwrite it.
     func handle(
         _ request: ProtoCompareRequest, deadline: NIODeadline
     ) async throws -> ProtoCompareReply {
@@ -39,7 +43,8 @@ struct MarkCompareService: Sendable {
         return reply
     }
 
-    /// Reads the replica itself, because the mirror is briefly empty after a start.
+    /// The catalogue's timeline, a number that rises with each restore, recovery or rollback. It is
+    /// read from the replica itself, because the mirror is briefly empty after a start.
     private func timeline() async throws -> UInt64 {
         let query = ProtoSystemQuery.with { $0.getChanges.since = mirror.localState.revision }
         let response = try await consensus.localQuery(.system, try query.serializedBytes())

@@ -69,8 +69,9 @@ package struct Rejoin: Sendable {
         }
     }
 
-    /// Sets the old files aside and creates a new node id. Until the last step, the directory
-    /// counts as one whose log was lost, so the reset is repeated after a crash. Blocks.
+    /// Sets the old files aside and creates a new node id. Until the last step,
+    /// `GroupsStartedMarker` makes the directory count as one whose log was lost, so the reset is
+    /// repeated after a crash. Blocks.
     package func reset(for proposal: FormationProposal) throws {
         let files = FileManager.default
         let beginning = GroupsStartedMarker(directory: directory.path)

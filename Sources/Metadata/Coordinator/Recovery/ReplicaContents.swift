@@ -53,7 +53,8 @@ package struct ReplicaContents: Sendable {
     }
 
     package let path: String
-    /// Whether its Raft log can be read.
+    /// Whether its Raft log can be read. If not, each history is only the applied index and term of
+    /// the range's file.
     package private(set) var hasLog: Bool = false
     private(set) var histories: [RangeID: History] = [:]
 
@@ -80,6 +81,7 @@ package struct ReplicaContents: Sendable {
     /// Whether the history of any range can be read.
     package var isReadable: Bool { !histories.isEmpty }
 
+    /// Whether this replica certainly has every change of the other, in all ranges.
     package func contains(_ other: ReplicaContents) -> Bool {
         other.histories.allSatisfy { range, history in
             (histories[range] ?? History(baseIndex: 0, baseTerm: 0)).contains(history)
@@ -116,7 +118,8 @@ package struct ReplicaContents: Sendable {
         "\(number) \(noun)\(number == 1 ? "" : "s")"
     }
 
-    /// `nil` if the system range's file cannot be read. Blocks.
+    /// The timeline of the catalogue in a data directory; `nil` if the system range's file cannot
+    /// be read. Blocks.
     package static func timeline(at path: String) -> UInt64? { system(at: path)?.timeline }
 
     private static func system(at path: String) -> ProtoChanges? {

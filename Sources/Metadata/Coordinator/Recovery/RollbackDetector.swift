@@ -9,7 +9,8 @@ import Wire
 /// Detects that the catalogue is older than storage nodes and gateways have seen, as after the
 /// coordinators' directories were replaced with older copies. Acts only on the system range's
 /// leader. Each node sends its *mark*, the newest committed log positions that it has seen, with
-/// every watch request. A range whose leader lacks a marked entry was rolled back.
+/// every *watch*, the long poll by which it follows the system range. A range whose leader lacks a
+/// marked entry was rolled back.
 ///
 /// While another coordinator has the newer catalogue, or may have it, watches are refused, so the
 /// cluster serves nothing. Otherwise a new *timeline* (history of the catalogue) begins, and the
@@ -18,14 +19,17 @@ actor RollbackDetector {
     private let me: NodeID
     private let consensus: any Consensus
     private let history: any LogHistory
+    /// This node's in-memory copy of the system range.
     private let mirror: SystemMirror
+    /// Handles this node's own part of a comparison, without a network call.
     private let local: MarkCompareService
     private let upgrade: UpgradeController
     private let pool: WirePool
     private let clocks: any Clocks
     private let logger: Logger
 
-    /// The marks that this replica lacks, merged. Usually the replica is only lagging.
+    /// The marks that this replica lacks, merged. Usually the replica is only lagging. `nil` if
+    /// there is nothing to investigate.
     private var suspectMark: ProtoCatalogueMark?
     /// For each range, a log index that this replica lacked and another replica had.
     private var heldElsewhere: [UInt32: UInt64] = [:]
@@ -94,6 +98,8 @@ actor RollbackDetector {
         guard let survey = await history.survey(seen.positions) else {
             throw WireFailure(.unavailable, "the node is stopping")
         }
+        // The caller has seen more than this replica has. A follower may just be lagging, but a
+        // range's leader has every committed entry, so there it means a rollback.
         if seen.timeline > changes.timeline || !survey.lacking.isEmpty,
             !Mutation.isOn(.rollbackUndetected)
         {
@@ -215,13 +221,15 @@ actor RollbackDetector {
         }
     }
 
-    /// - Parameter isForced: Finalize a pending upgrade even if that shuts out old nodes.
+    /// - Parameter isForced: Timelines need `FeatureVersion.recovery`, so a pending upgrade is
+    ///   finalized first. This does so even if it shuts out nodes of an older release.
     /// - Returns: Why the timeline did not begin, or may not have; `nil` on success.
     private func beginTimeline(
         after mark: ProtoCatalogueMark, removing removed: Set<NodeID>, isForced: Bool
     ) async -> String? {
         if consensus.featureVersion(of: .system) < FeatureVersion.recovery {
-            // If the lost history had finalized the upgrade, this catalogue's versions are stale.
+            // If the lost history had finalized the upgrade, the node versions that this catalogue
+            // records are stale, and must not block it.
             let wasFinal = mark.featureVersion >= FeatureVersion.recovery
             if let refusal = await upgrade.finalize(isForced: isForced || wasFinal) {
                 return "requests are refused until the cluster is on hold, for which the upgrade "

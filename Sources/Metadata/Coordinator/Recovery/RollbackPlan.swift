@@ -60,7 +60,8 @@ enum RollbackPlan {
 
     /// - Parameters:
     ///   - timeline: The timeline of the system range's leader.
-    ///   - earlier: The previous finding. It stays valid, although new entries may hide the gap.
+    ///   - earlier: The previous finding. It stays valid, although the leader may since have
+    ///     written new entries at the lost positions.
     /// - Returns: `nil` if there is no evidence of a rollback.
     static func finding(
         for mark: ProtoCatalogueMark, timeline: UInt64, replies: [NodeID: ProtoCompareReply],

@@ -7,9 +7,14 @@ import Raft
 import RaftLog
 import SwiftProtobuf
 
-/// The staged copies of the ranges' SQLite files, on which a ``CatalogueRebuild`` works before it
-/// commits. One store is open at a time, so memory does not grow with the number of ranges. All
+/// Temporary copies of the catalogue's SQLite files, one *store* per range (Raft group). The
+/// commands `restore` and `recover` edit them through ``CatalogueRebuild`` before they replace the
+/// originals. One store is open at a time, so memory does not grow with the number of ranges. All
 /// methods block.
+///
+/// The copies come from a backup, or from a *survivor*: a stopped coordinator whose data remains.
+/// Each store records its applied index, and in a `StoreNote` the Raft term and membership at that
+/// index. A Raft log's `mark` is the position just before its first entry.
 struct StagedCatalogue {
     let directory: String
     let supportedVersions: SupportedFeatureVersions
@@ -38,23 +43,35 @@ struct StagedCatalogue {
         }
     }
 
-    /// Applies every entry that the log has and the store lacks. Some may never have been
-    /// committed, but others were acknowledged to clients, and the log does not distinguish them.
+    /// Replays the survivor's log without loss, and throws if the log has a gap after the store's
+    /// applied index or contradicts the store. Use it for an intact file, and for repairs that must
+    /// lose nothing.
+    ///
+    /// It applies every entry that the store lacks. Some may never have been committed, but others
+    /// were acknowledged to clients, and the log does not distinguish them.
     func applyTail(of range: RangeID, from log: RaftLog) throws {
         try withStore(range) { store in
             let found: GroupRecovery
             do throws(RaftHostError) {
                 guard log.group(range) != nil else { throw .logLost(range) }
+                // `first` is the membership of a new group. It is irrelevant here, since the group
+                // exists.
                 found = try GroupRecovery(range: range, first: .none, store: store, log: log)
             } catch { throw RebuildError.logUnusable("\(error)") }
             try Self.apply(found.recovery.entries, to: store)
         }
     }
 
-    /// Like `applyTail`, for a store that the log may not continue. Entries after a gap are still
-    /// applied, but none if the log contradicts the store.
+    /// Replays as much of the log as possible. Use it instead of `applyTail` as the last resort,
+    /// once no lossless repair has worked and the store is a salvaged file or an older copy.
     ///
-    /// - Returns: The entries that were lost.
+    /// If the log begins after the store's applied index, the entries in between are lost. The
+    /// later ones may hold acknowledged writes, so they are still applied, renumbered to follow the
+    /// store. The result may not be a state that the range ever had (a deleted object can return),
+    /// so `dstnode recover` commits it only with `--accept-loss`. Nothing is applied if the log and
+    /// the store have different terms at the applied index, since their histories have diverged.
+    ///
+    /// - Returns: The span of entries that was lost; empty if none is known to be lost.
     func applyRest(of range: RangeID, from log: RaftLog?) throws -> [RepairFinding] {
         try withStore(range) { store in
             let applied = store.appliedIndex
@@ -87,6 +104,7 @@ struct StagedCatalogue {
     private static func apply(_ tail: [RaftEntry], to store: SQLiteStore) throws {
         for start in stride(from: 0, to: tail.count, by: Self.batchCount) {
             let batch = tail[start..<min(start + Self.batchCount, tail.count)]
+            // The membership does not matter, because `makeSoleVoter` replaces it.
             let note = StoreNote(term: batch[batch.endIndex - 1].term, membership: .none)
             let entries = zip((store.appliedIndex + 1)..., batch).map {
                 CatalogueEntry(index: $0, payload: $1.command)
@@ -95,10 +113,15 @@ struct StagedCatalogue {
         }
     }
 
-    /// Appends the entries that make `voter` the range's only member, in a new term.
+    /// Appends the entries that make `voter` the range's only member, in a new term. It also raises
+    /// an older feature version to `FeatureVersion.recovery`, the first that has timelines, so
+    /// releases before that can no longer run the cluster.
     ///
-    /// - Parameter timeline: For the system range.
-    /// - Returns: Where the new Raft log starts.
+    /// - Parameter timeline: The command that begins a new *timeline* (a history that continues
+    ///   from an older catalogue) and pauses background deletion. `nil` except for the system
+    ///   range.
+    /// - Returns: The position and membership of the last entry, after which the new Raft log
+    ///   starts.
     func makeSoleVoter(
         _ range: RangeID, to voter: NodeID, timeline: ProtoBeginTimeline?
     ) throws -> SnapshotMark {

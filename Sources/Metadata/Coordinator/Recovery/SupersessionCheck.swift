@@ -11,7 +11,9 @@ import Wire
 /// old coordinators anyway. But those can still form a quorum, which a gateway with a blank disk
 /// would follow. So can the clone of a sole coordinator, which has no other leader to refuse it.
 struct SupersessionCheck: Sendable {
+    /// The record of this coordinator's cluster, with its id and incarnation.
     let proposal: FormationProposal
+    /// This node's view of the cluster, as the system range's leader reports it. Not a Raft role.
     let follower: ClusterFollower
     let pool: WirePool
     let seeds: @Sendable () async -> [String]
@@ -44,8 +46,8 @@ struct SupersessionCheck: Sendable {
         }
     }
 
-    /// A later incarnation counts only once storage nodes follow it, so that a trial restore does
-    /// not stop a cluster that is starting.
+    /// A later incarnation counts only once storage nodes report to it (`isInService`), so that a
+    /// trial restore does not stop a cluster that is starting.
     private func reasonToStop() async -> (any Error)? {
         let addresses = await seeds()
         let deadline = pool.now + Self.deadline
