@@ -10,6 +10,7 @@ final class AvoidedNodes: Sendable {
     /// Lets the common case skip the lock.
     private let isEmpty = Atomic<Bool>(true)
 
+    /// Records that a request to the node has failed.
     func note(_ node: NodeID, now: MonotonicTime) {
         until.withLock { $0[node] = now.milliseconds + ObjectStoreLimits.avoidanceDuration }
         isEmpty.store(false, ordering: .releasing)

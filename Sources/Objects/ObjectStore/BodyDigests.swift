@@ -8,7 +8,7 @@ package struct BodyDigests: ~Copyable {
     package struct Values: Sendable {
         package let md5: [UInt8]
         package let checksum: ObjectChecksum?
-        /// See ``BodyClaims/needsDefaultCRC``; empty without it.
+        /// The CRC64NVME of a part whose upload has no checksum algorithm; otherwise empty.
         let defaultCRC: [UInt8]
     }
 

@@ -56,6 +56,7 @@ package final class BodyReader {
 
     deinit { prefetched?.transfer?.cancel() }
 
+    /// - Parameter fetchesAhead: Whether to start the following step's fetch as well.
     /// - Returns: The next verified bytes; `nil` at the end.
     package func next(fetchesAhead: Bool = true) async throws(ObjectStoreError) -> ByteBuffer? {
         // Check before a fetch is taken or started, because nothing would cancel it afterwards.
@@ -87,7 +88,8 @@ package final class BodyReader {
         }
     }
 
-    /// Switches to the chunk's replacement, if a conversion has rewritten it during the read.
+    /// Switches to the chunk's replacement, if a conversion (the background job that rewrites
+    /// chunks as copies or with another erasure code) has replaced it during the read.
     ///
     /// - Returns: Whether the read can continue. Each `true` needs a new conversion, which bounds
     ///   the retries.
@@ -178,6 +180,8 @@ package final class BodyReader {
             SpanAssembler(span, key: key, keepsCiphertext: reading.keepsCiphertext))
     }
 
+    /// - Parameter verifiesTags: Lets the node skip its checksums and TLS, because `decryptor`
+    ///   verifies every block. Only a span's first fetch sets it.
     private func fetch(
         _ chunk: ChunkID, _ blocks: Range<Int>, from node: NodeID, into decryptor: BlockDecryptor,
         verifiesTags: Bool = false, hedge: PendingFetch.Hedge? = nil
@@ -197,8 +201,8 @@ package final class BodyReader {
         var all = ReadOrder.candidates(
             snapshot, snapshot.place(of: chunk), avoiding: reading.avoidedNodes,
             spread: chunk.low, roundTrips: reading.chunks.roundTripMilliseconds)
-        // A restored map may list nodes that no longer exist. Each could cost a timeout before the
-        // nodes that have the chunk are tried.
+        // After the catalogue was restored from a backup, its map may list nodes that no longer
+        // exist. Each could cost a timeout before the nodes that have the chunk are tried.
         if snapshot.wasRestored, isFirstRound {
             all.removeAll { snapshot.health[$0]?.state ?? .down == .down }
         }
@@ -206,7 +210,7 @@ package final class BodyReader {
         return all.filter { !failed.nodes.contains($0) }
     }
 
-    // MARK: One span
+    // MARK: One span (a run of blocks of one chunk)
 
     /// - Returns: The span's whole blocks.
     private func read(
@@ -242,7 +246,8 @@ package final class BodyReader {
                 response = nil
                 if fetch.isAbandoned, !outcome.isResponse { continue }
                 if reply.isInconclusive(hasWrongBlock: isCorrupt) {
-                    // Only the node's checksums can tell whether its copy is at fault.
+                    // A block may have been spoiled in transit. Fetch it again with the node's
+                    // checksums and TLS, which shows whether the copy is at fault.
                     reading.counters.count { $0.repeatedReads += 1 }
                     continue
                 }
@@ -310,6 +315,8 @@ package final class BodyReader {
             keepsCiphertext: reading.keepsCiphertext)
     }
 
+    /// - Returns: `nil` if the blocks stay encrypted and decrypting them would need the customer's
+    ///   key (SSE-C or SSE-KMS), so that they cannot be verified here.
     private func verificationKey(_ span: BlockSpan) throws(ObjectStoreError) -> [UInt8]? {
         try reading.keepsCiphertext && span.key.hasCustomerKey ? nil : unwrap(span.key)
     }

@@ -31,7 +31,8 @@ package struct BodyClaims: Sendable {
     var contentMD5: [UInt8]?
     var checksum: ObjectChecksum.Algorithm?
     var declared: ObjectChecksum?
-    /// Compute CRC64NVME as well, whatever `checksum` is.
+    /// Compute CRC64NVME as well, whatever `checksum` is. Set for the parts of an upload without a
+    /// checksum algorithm, whose object gets a checksum that is combined from these.
     var needsDefaultCRC: Bool
 
     package init(
@@ -84,7 +85,9 @@ extension StoredBody {
 package struct BodyWriter: Sendable {
     let writing: ChunkWriteContext
     let keys: KeyRing
+    /// Lowers the size limit for inline bodies, to protect the coordinators' disks.
     let load: (any CatalogueLoadClient)?
+    /// Computes the MD5s of concurrent uploads in batches.
     let md5Lanes = MD5Lanes()
 
     /// - Parameter length: The exact number of bytes that the source will yield; `nil` if unknown.
@@ -226,8 +229,9 @@ private struct SendBuffers {
     }
 }
 
-/// Chooses a chunk's length from the client's upload speed. A partition cannot move while a chunk
-/// is being written to it, so each chunk must finish well within ``ObjectStoreLimits/chunkWriteTimeout``.
+/// Chooses a chunk's length from the client's upload speed. A partition (a group of chunks) cannot
+/// move to other nodes while a chunk is being written to it, so each chunk must finish well within
+/// ``ObjectStoreLimits/chunkWriteTimeout``.
 struct ChunkPace: Hashable, Sendable {
     let bytes: Int
     let milliseconds: UInt64

@@ -17,6 +17,9 @@ extension ObjectService {
 
     /// Proposes a command to the bucket's range and waits for its result.
     ///
+    /// `conditions` are the client's, which `kind` already carries where the catalogue can evaluate
+    /// them. Here they select the error to report, and whether a lookup must come first.
+    ///
     /// - Throws: ``ObjectStoreError/uncertain(_:)`` if the command may have been applied. Any other
     ///   error means that it was not applied, and never will be.
     package func commit(
@@ -45,8 +48,9 @@ extension ObjectService {
         } catch {
             throw ObjectStoreError(error)
         }
-        // The range rejected the chunks as older than its sweep fence, which lies in the future.
-        // Date new chunks at the fence, so that the client's retry succeeds (see `ChunkClock`).
+        // The range rejected the chunks as older than its sweep fence (the cut-off time before
+        // which unreferenced chunks may be deleted), which lies in the future. Date new chunks at
+        // the fence, so that the client's retry succeeds (see `ChunkClock`).
         if result.futureFenceS > 0 {
             writer.writing.chunkClock.advance(toFence: result.futureFenceS)
             throw .slowDown(.fenceAdopted)
@@ -91,7 +95,7 @@ extension ObjectService {
     /// the cluster shows an old feature version, because that view may lag behind another gateway
     /// that has already enabled versioning.
     ///
-    /// - Returns: `nil` if the range does not support the query yet.
+    /// - Returns: `nil` if the range does not support the query yet. No bucket is versioned then.
     package func queryIfSupported(
         _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
     ) async throws(ObjectStoreError) -> ProtoRangeResponse? {
@@ -102,6 +106,8 @@ extension ObjectService {
         return response
     }
 
+    /// Throws unless the cluster supports object versions, object lock and tags (feature version
+    /// 3).
     func requireVersions() throws(ObjectStoreError) {
         guard cluster.snapshot.hasVersions else { throw .upgradeNotFinished }
     }

@@ -2,11 +2,12 @@ import Core
 import ErasureCoding
 import NIOCore
 
-/// How a chunk is to be stored; a `nil` profile means copies.
+/// How a chunk is to be stored: with this profile (erasure code), or as full copies for `nil`.
 enum ChunkLayout: Hashable, Sendable {
     /// Falls back to copies if no partition of the profile can accept the chunk. Used for writes.
     case preferring(ErasureProfile?)
-    /// Fails instead of falling back. Used for conversion.
+    /// Fails instead of falling back. Used for conversion, which rewrites a chunk in order to
+    /// change its layout.
     case exactly(ErasureProfile?)
 
     /// - Returns: `nil` for copies, which is also how the smallest chunks are stored.
@@ -29,9 +30,11 @@ enum ChunkLayout: Hashable, Sendable {
 /// erasure-coded fragment, followed by its CRC-32C. Does no I/O.
 struct ChunkEncoding {
     private var encoder: StripeEncoder?
-    /// One for each distinct stream; empty while storage nodes of release 0.1.0 may be running.
+    /// One for each distinct stream. Empty, so that none is sent, while storage nodes of release
+    /// 0.1.0 may be running, which do not expect one.
     private var checksums: [CRC32C]
-    /// Encoded blocks by slot, held back and sent in batches so that each node is woken less often.
+    /// Encoded blocks by slot (a fragment's position), held back and sent in batches so that each
+    /// node is woken less often.
     private var batch: [[ByteBuffer]]
     private var batchBytes = 0
 

@@ -37,6 +37,7 @@ final class ChunkFanOut: Sendable {
         /// The deadline for all replies; set when the last byte is queued.
         var replyDeadline: UInt64?
         var isCancelled = false
+        /// Whether the writer waits for the decision, as opposed to space in the send queues.
         var awaitsDecision = false
         var waiter: CheckedContinuation<Void, Never>?
 
@@ -59,8 +60,10 @@ final class ChunkFanOut: Sendable {
 
     let chunk: ChunkID
     private let state: Mutex<State>
+    /// The write quorum.
     private let ackedCountMin: Int
     private let clocks: any Clocks
+    /// The nodes that failed and those that were late, which later requests of this gateway avoid.
     private let avoided: AvoidedNodes
     private let slowNodes: SlowNodes
     /// In milliseconds.
@@ -230,7 +233,8 @@ final class ChunkFanOut: Sendable {
         perform(state.withLock { tick(&$0, now) })
     }
 
-    /// Milliseconds that a node may lag behind the quorum.
+    /// Milliseconds that a node may lag behind the quorum: a multiple of the time that the quorum
+    /// took after the last byte plus the node's round trip, and at least `minimum`.
     private func allowance(for node: NodeID, _ state: State, atLeast minimum: UInt64) -> UInt64 {
         let end = state.quorumAt ?? 0
         let usual = end - min(end, state.sentAt ?? end) + UInt64(roundTrips[node] ?? 0)
@@ -272,6 +276,8 @@ final class ChunkFanOut: Sendable {
         return handle(.graceExpired, &state, now)
     }
 
+    /// Whether the node's send queue has been full for too long. The limit is shorter if the node
+    /// acknowledges no other write either.
     private func isStalled(_ replica: Replica, _ state: State, _ now: MonotonicTime) -> Bool {
         guard let since = replica.blockedSince else { return false }
         return since + ObjectStoreLimits.writeStallTimeout <= now.milliseconds
@@ -334,6 +340,8 @@ final class ChunkFanOut: Sendable {
         case .none: break
         case .startGrace:
             state.quorumAt = now.milliseconds
+            // Skip the grace period if it would only wait for nodes that have stalled in other
+            // writes.
             let stalled = slowNodes.stalled(now: now)
             if state.replicas.allSatisfy({ $0.hasReplied || stalled.contains($0.node) }) {
                 return commitWithout(state.replicas.filter { !$0.hasReplied }, &state, now)

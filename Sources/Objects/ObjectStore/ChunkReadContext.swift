@@ -8,7 +8,9 @@ struct ChunkReadContext: Sendable {
     let chunks: any ChunkClient
     let clocks: any Clocks
     let random: Randomness
+    /// The nodes on which a request has just failed.
     let avoided: AvoidedNodes
+    /// Abandons fetches that take much longer than usual.
     let stragglers: StragglerMonitor
     let counters: ErasureCounters
     let keys: KeyRing
@@ -18,7 +20,8 @@ struct ChunkReadContext: Sendable {
             [ProtoPart]
     /// Records a chunk that has no good copy. Returns the error text if that fails.
     var recordDamage: (@Sendable (ProtoDamage, ChunkID) async -> String?)?
-    /// Returns a cursor over the rest of a read, if conversion has replaced the chunk that failed.
+    /// Returns a cursor over the rest of a read, if the chunk that failed has been replaced by a
+    /// conversion (a rewrite as copies or with another erasure code).
     var relocate: (@Sendable (_ failed: ChunkID, _ rest: Range<Int>) async -> ReadCursor?)?
     var encryption = BodyEncryption.standard
     /// Returns blocks whole and still encrypted. Blocks under a customer's key cannot be decrypted

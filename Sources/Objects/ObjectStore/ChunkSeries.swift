@@ -9,6 +9,7 @@ import NIOCore
 struct ChunkSeries {
     private let writing: ChunkWriteContext
     private let keys: KeyRing
+    /// The metadata that is stored with each chunk, and identifies its object.
     private var owner: OwnerRecord
     private var current: (upload: ChunkUpload, plainBytes: Int)?
     private var previous: (upload: ChunkUpload, plainBytes: Int)?
@@ -23,6 +24,11 @@ struct ChunkSeries {
         self.owner = owner
     }
 
+    /// Starts the next chunk.
+    ///
+    /// - Parameters:
+    ///   - index: The chunk's position in the body.
+    ///   - bodyBytes: The length of the whole body; 0 if it is not known yet.
     mutating func begin(index: Int, plainBytes: Int, bodyBytes: Int) throws {
         precondition(current == nil)
         owner.chunk = index

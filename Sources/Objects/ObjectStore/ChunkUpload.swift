@@ -7,8 +7,11 @@ struct ChunkWriteContext: Sendable {
     let chunks: any ChunkClient
     let clocks: any Clocks
     let random: Randomness
+    /// The nodes on which a request has just failed.
     let avoided: AvoidedNodes
+    /// Checks the timeouts of the writes in flight.
     let watch: WriteMonitor
+    /// Runs the timer for those checks, and tracks the slow nodes.
     let stragglers: StragglerMonitor
     let chunkClock = ChunkClock()
     let counters = ErasureCounters()
@@ -35,9 +38,10 @@ struct ChunkWriteContext: Sendable {
     }
 }
 
-/// Writes one chunk: chooses a partition, and streams copies or fragments to its nodes. If the
-/// write quorum is lost while all bytes sent so far are still buffered, it resends them to another
-/// partition under a new chunk id. Used by one task.
+/// Writes one chunk: chooses a partition (a group of chunks that share their storage nodes), and
+/// streams copies or fragments to its nodes. If the write quorum is lost while all bytes sent so
+/// far are still buffered, it resends them to another partition under a new chunk id. Used by one
+/// task.
 struct ChunkUpload {
     /// One attempt to write the chunk, under one id and in one partition.
     private struct Attempt {
@@ -54,6 +58,7 @@ struct ChunkUpload {
 
     private let writing: ChunkWriteContext
     private let encryptedBytes: Int
+    /// The encrypted ``OwnerRecord``, which identifies the chunk's object.
     private let owner: [UInt8]
     private let layout: ChunkLayout
     private var attempt: Attempt
@@ -85,6 +90,8 @@ struct ChunkUpload {
     ) throws(ObjectStoreError) -> Attempt {
         let now = writing.clocks.monotonic
         var snapshot: ClusterSnapshot = writing.cluster.snapshot
+        // Only a conversion (a background rewrite in another layout) demands an exact layout. It
+        // must not use nodes that are low on space.
         if case .exactly = layout {
             for (node, health) in snapshot.health where !health.acceptsConversion {
                 snapshot.health[node]?.acceptsWrites = false
@@ -120,7 +127,10 @@ struct ChunkUpload {
                 && layout.stripes(encryptedBytes: encryptedBytes, in: snapshot) != nil)
     }
 
-    /// - Parameter slow: Avoided only where that changes neither the layout nor the redundancy.
+    /// - Parameters:
+    ///   - avoiding: Nodes that have just failed or stopped acknowledging writes.
+    ///   - slow: Avoided only where that changes neither the layout nor the redundancy.
+    /// - Returns: The partition, and the chunk's division into fragments, or `nil` for copies.
     private static func choose(
         _ layout: ChunkLayout, encryptedBytes: Int, _ snapshot: ClusterSnapshot,
         avoiding: Set<NodeID>, slow: Set<NodeID>, random: inout Randomness

@@ -6,8 +6,10 @@ import Placement
 // The interfaces through which `ObjectService` reaches the catalogue, the cluster state and the
 // storage nodes. The gateway implements them over RPC, and tests implement them in memory.
 
-/// Sends commands and linearizable queries to the catalogue. An implementation finds the range and
-/// its leader, and retries a command under the same id until the deadline.
+/// Sends commands and linearizable queries to the catalogue, the cluster's metadata. It consists of
+/// ranges, each a Raft group: a call with `bucket` goes to the range with that bucket's objects,
+/// and one with `system` to the range with the nodes, buckets and keys. An implementation finds the
+/// range and its leader, and retries a command under the same id until the deadline.
 package protocol CatalogueClient: Sendable {
     func propose(
         _ command: ProtoRangeCommand, bucket: BucketID, deadline: MonotonicTime
@@ -40,7 +42,8 @@ package protocol ClusterStateClient: Sendable {
     func bucket(named name: String) -> BucketInfo?
 }
 
-/// The cluster map and the nodes' health at one moment. Cheap to copy.
+/// The cluster map and the nodes' health at one moment. Cheap to copy. The map assigns each
+/// partition (a group of chunks) to storage nodes, and its version is the epoch.
 package struct ClusterSnapshot: PartitionMap, Sendable {
     package struct Health: Hashable, Sendable {
         package enum State: Int, Sendable, Comparable {
@@ -60,7 +63,9 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
         package var hasLeft: Bool
         /// Would accept writes if it had free space.
         package var isFull: Bool
-        /// The node has enough free space for converted chunks (``DiskUse/acceptsConversion``).
+        /// The node has enough free space to receive chunks from a conversion, the background job
+        /// that rewrites stored chunks as copies or with another erasure code
+        /// (``DiskUse/acceptsConversion``).
         package var acceptsConversion: Bool = true
         package init(
             state: State, acceptsWrites: Bool, isSameZone: Bool = false, hasLeft: Bool = false,
@@ -78,7 +83,7 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
     /// The placement of replicated chunks: ``PartitionID/count`` entries, indexed by partition
     /// number. Empty before the map exists.
     package var partitions: [PartitionPlace]
-    /// The placement of erasure-coded chunks, for each profile.
+    /// The placement of erasure-coded chunks, for each profile (an erasure code, K+M).
     package var codedPartitions: [ErasureProfile: [PartitionPlace]] = [:]
     /// The cluster's default profile for large chunks; `nil` means full copies.
     package var erasureProfile: ErasureProfile?
@@ -88,7 +93,8 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
     /// The catalogue, including the map, was restored from an older state. Partitions may have
     /// moved after that state, so their chunks can be on nodes that the map does not list.
     package var wasRestored = false
-    /// Whether every storage node accepts a checksum after a chunk: since feature version 3.
+    /// Whether a write may send a CRC-32C after the chunk's bytes, for the storage node to verify.
+    /// All nodes expect that option since feature version 3.
     package var acceptsChecksums = false
     /// Whether the ranges support quotas: since feature version 3.
     package var hasQuotas = false
@@ -160,6 +166,7 @@ package struct ChunkWriteRequest: Sendable {
     package let encryptedBytes: Int
     /// The chunk's encrypted ``OwnerRecord``.
     package let owner: [UInt8]
+    /// The version of the cluster map by which the writer chose the node.
     package let epoch: Epoch
     /// Covers the whole write, including the time that a slow client takes to send the bytes.
     package let deadline: MonotonicTime
@@ -217,7 +224,9 @@ package struct ChunkFetchRequest: Sendable {
     /// replies, instead of collecting them in ``ChunkFetchReply/pieces``. The closure must not
     /// block or retain them.
     package let receiver: (@Sendable (ByteBuffer) -> Void)?
-    /// The receiver checks each block's GCM tag, so the node may skip its checksums and TLS.
+    /// The reader verifies each block's AES-GCM tag itself. For a large fetch, the node may then
+    /// skip its own checksums and, if `DIRECT_READS` is set, send the blocks (which are stored
+    /// encrypted) on a separate connection without TLS. The request itself always uses TLS.
     package let verifiesTags: Bool
 
     package init(
@@ -238,7 +247,8 @@ package struct ChunkFetchReply: Sendable {
     package let pieces: [ByteBuffer]
     /// `nil` if no failure was reported.
     package let failure: ChunkFetchFailure?
-    /// The node skipped its checksums, or bytes travelled outside TLS.
+    /// The node skipped its checksums or sent the bytes without TLS, as
+    /// ``ChunkFetchRequest/verifiesTags`` allows.
     package let isUnchecked: Bool
     package init(pieces: [ByteBuffer], failure: ChunkFetchFailure?, isUnchecked: Bool = false) {
         self.isUnchecked = isUnchecked
@@ -248,6 +258,8 @@ package struct ChunkFetchReply: Sendable {
 
     /// Whether an incomplete fetch may have been spoiled in transit, so that it proves nothing
     /// about the node or its copy. It is then repeated without ``ChunkFetchRequest/verifiesTags``.
+    ///
+    /// - Parameter hasWrongBlock: A received block failed the reader's check of its GCM tag.
     func isInconclusive(hasWrongBlock: Bool) -> Bool {
         isUnchecked && (hasWrongBlock || failure == nil)
     }

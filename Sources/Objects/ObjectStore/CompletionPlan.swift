@@ -76,7 +76,7 @@ struct CompletionPlan {
     var etag: String? { MultipartETag.of(requested.map(\.etag)) }
 
     /// The object's checksum, which is CRC64NVME if the upload has no algorithm. In that case it is
-    /// `nil` if release 0.1.0 wrote one of the parts.
+    /// `nil` if one of the parts has no CRC, because release 0.1.0 wrote it.
     var objectChecksum: ObjectChecksum? {
         ObjectChecksum.ofParts(
             checksums, checksum?.algorithm ?? .crc64nvme, checksum?.type ?? .fullObject)

@@ -24,7 +24,8 @@ package struct WriteConditions: Hashable, Sendable {
     package var ifNoneMatch: [String] = []
     /// The size that the object must have, if it exists.
     package var size: Int?
-    /// Its Last-Modified, in whole seconds, if it exists. Since feature version 3.
+    /// The Last-Modified that the object must have, in whole seconds, if it exists. Since feature
+    /// version 3.
     package var modified: WallTime?
     /// Requires the exact version that an operation has read; a mismatch throws
     /// ``ObjectStoreError/versionChanged``.

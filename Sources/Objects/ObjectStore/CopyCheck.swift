@@ -31,7 +31,7 @@ package struct CopyCheck: Sendable {
     package private(set) var finding: ProtoFinding?
     /// Set if the body's key-encryption key is not configured here, so nothing was checked.
     package var lacksKey: ProtoBodyAddress?
-    /// The bytes were verified without being decrypted.
+    /// The body uses SSE-C or SSE-KMS, so its bytes were verified without being decrypted.
     package var hasCustomerKey = false
     package private(set) var verifiedBytes = 0
     package private(set) var corruptCopies = 0
@@ -39,7 +39,9 @@ package struct CopyCheck: Sendable {
 
     init() {}
 
-    /// For an inline body, or a data key that cannot be decrypted.
+    /// For an inline body (one stored in the catalogue), or a data key that cannot be decrypted.
+    ///
+    /// - Parameter witness: Identifies the checked data: a chunk id, or the nonce of a wrapped key.
     init(_ entry: ProtoWalkEntry, witness: Data, isIntact: Bool) {
         verifiedBytes = isIntact ? Int(entry.size) : 0
         note(entry, witness, damage: isIntact ? .none : .undecryptable, isVerified: isIntact)
@@ -82,15 +84,22 @@ package struct CopyCheck: Sendable {
         } else if whole == .corrupt {
             damage = .corrupt
         }
+        // An earlier finding of a bad copy is cleared only if every node has responded, because an
+        // unresponsive one may hold that copy.
         let isVerified = hasCopy && (unknownCopies == 0 || entry.damage.damage != .badCopy)
         note(
             entry, Data(chunk.bytes), damage: damage, isVerified: isVerified,
             lacking: replicas.filter { $0.copy == .corrupt }.map(\.node))
     }
 
-    /// - Parameter witness: Identifies the checked data: the chunk id, or for an inline body the
-    ///   nonce of its wrapped key. The catalogue ignores the finding if the body no longer contains
-    ///   it.
+    /// Sets ``finding``, unless there is nothing to record or clear.
+    ///
+    /// - Parameters:
+    ///   - witness: Identifies the checked data: the chunk id, or for an inline body the nonce of
+    ///     its wrapped key. The catalogue ignores the finding if the body no longer contains it.
+    ///   - isVerified: The data was readable, so damage that an earlier read recorded may be
+    ///     cleared.
+    ///   - lacking: The nodes whose copy needs a repair.
     private mutating func note(
         _ entry: ProtoWalkEntry, _ witness: Data, damage: ProtoDamage, isVerified: Bool,
         lacking: [NodeID] = []

@@ -13,8 +13,9 @@ import Messages
 /// the chunk (decision 32). The replica nodes are tried again last, because a stray is dropped once
 /// they have their copies.
 ///
-/// A restored map may list only nodes that were replaced long ago. The other nodes are then
-/// searched after the first round, even if no replica node has responded.
+/// After the catalogue was restored from a backup, its map may list only nodes that were replaced
+/// long ago. The other nodes are then searched after the first round, even if no replica node has
+/// responded.
 struct CopySearch {
     enum Step: Equatable {
         /// Fetch from this node, which is not a replica node but may have a stray copy.
@@ -37,6 +38,7 @@ struct CopySearch {
     private var deadline = MonotonicTime(milliseconds: .max)
     /// The other nodes that are down or did not respond.
     private var unresponsive: [NodeID] = []
+    /// A node has a tombstone for the chunk, so no search or waiting will find it.
     private var isDeleted = false
 
     /// - Parameter random: Shuffles the other nodes. Two nodes that hang use up the search time, so

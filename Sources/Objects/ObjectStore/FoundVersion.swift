@@ -71,7 +71,7 @@ extension ObjectInfo {
         written head: ProtoObjectHead, tags: [ProtoTag], _ result: ProtoRangeResult
     ) throws(ObjectStoreError) {
         var head = result.hasHead ? result.head : head
-        // The result of a repeated command has no head.
+        // The result has no head (metadata record) if the range recognized the command as a retry.
         if !result.hasHead {
             head.version = result.version
             head.tagCount = UInt32(tags.count)

@@ -2,8 +2,9 @@ import Core
 import Foundation
 import Messages
 
-/// Removes what a migration or an incoming replica leaves in a bucket: its import state and its
-/// unfinished uploads. DeleteBucket needs this too, so it is here and not in the module `Migration`.
+/// Removes what a migration from another store, or bucket replication from another site, leaves in
+/// a bucket: its import state and its unfinished uploads. DeleteBucket needs this too, so it is
+/// here and not in the module `Migration`.
 package struct ImportCleanup: Sendable {
     private let objects: ObjectService
 
@@ -12,6 +13,8 @@ package struct ImportCleanup: Sendable {
     /// Closes the bucket for imports and aborts unfinished copies. Unless the outcome is
     /// `interrupted`, it also drops the record of keys that clients changed during the migration.
     /// Idempotent.
+    ///
+    /// - Parameter migration: The migration's id. It fails if another migration has the bucket.
     package func endImport(
         _ bucket: BucketID, migration: UInt64, outcome: ProtoEndImport.Outcome = .unknown
     ) async throws(ObjectStoreError) {
@@ -19,6 +22,7 @@ package struct ImportCleanup: Sendable {
         command.bucket = bucket.rawValue
         command.migration = migration
         command.outcome = outcome
+        // Each command drops a limited number of records.
         while try await objects.commit(.endImport(command), bucket: bucket).deletedCount > 0 {
             if Task.isCancelled { throw .slowDown("cancelled") }
         }

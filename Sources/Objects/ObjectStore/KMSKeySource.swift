@@ -90,7 +90,9 @@ package struct RequestKeys: Sendable {
 
     /// Returns the encryption of an existing object or upload.
     ///
-    /// - Parameter needsKey: Whether SSE-C requires the customer's key.
+    /// - Parameters:
+    ///   - needsKey: Whether SSE-C requires the customer's key.
+    ///   - isWrite: The key is needed to add to an upload, not to read.
     package func encryption(
         of head: ProtoObjectHead, at address: ObjectAddress, needsKey: Bool = true,
         isWrite: Bool = false

@@ -105,10 +105,11 @@ package final class MemoryBudget: Sendable {
         }
     }
 
-    /// More than half is in use: new readers take smaller steps.
+    /// More than half is in use: new readers fetch fewer blocks at a time.
     var isScarce: Bool { state.withLock { $0.usedBytes > $0.bytesMax / 2 } }
 
-    /// Less than a quarter is in use: new readers of erasure-coded chunks take larger steps.
+    /// Less than a quarter is in use: new readers of erasure-coded chunks fetch more blocks at a
+    /// time.
     var isPlentiful: Bool { state.withLock { $0.usedBytes < $0.bytesMax / 4 } }
 
     /// Reserves memory, and waits if there is too little. A caller that holds a reservation must
@@ -123,8 +124,9 @@ package final class MemoryBudget: Sendable {
         let isLarge = !isBrief && bytes > ObjectStoreLimits.smallStreamBytesMax
         var share: Reservation?
         if let paced = caller.transfer {
-            // While memory is scarce, charge the account's share double, which leaves memory for
-            // more accounts.
+            // An account with a bandwidth limit must first fit into its own share of the memory.
+            // While memory is scarce, charge that share double, which leaves memory for more
+            // accounts.
             share = try await paced.share.reserve(
                 isScarce ? 2 * bytes : bytes, isLarge: isLarge, streamsMax: paced.streamsMax,
                 timeout: paced.timeout, client: caller.client)
@@ -143,6 +145,8 @@ package final class MemoryBudget: Sendable {
         return Reservation(budget: self, bytes: bytes, isLarge: isLarge, share: share)
     }
 
+    /// Waits in the queue for memory. Unlike ``reserve(_:isBrief:for:)``, it does not charge an
+    /// account's share.
     package func reserveQueued(
         _ bytes: Int, isLarge: Bool, for client: QueueClient, share: Reservation? = nil
     ) async throws(ObjectStoreError) -> Reservation {

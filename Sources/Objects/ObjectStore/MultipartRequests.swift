@@ -33,7 +33,7 @@ package struct CreateUploadRequest: Sendable {
     package var initiator = ""
     /// The request's headers that access policies also evaluate for the parts and the completion.
     package var policyHeaders: [ProtoNameValue] = []
-    /// As for ``PutRequest``.
+    /// The owner and grants; `nil` if only the bucket's owner has access.
     package var access: ProtoObjectAccess?
     package var tags: [ProtoTag] = []
     package var protection = ObjectProtection()
@@ -61,7 +61,8 @@ package struct PutPartRequest: Sendable {
     package var number: Int
     package var length: Int?
     package var contentMD5: [UInt8]?
-    /// As for ``PutRequest``. It must match the upload's algorithm, which is used if this is `nil`.
+    /// The checksum to compute and store. It must match the upload's algorithm, which is used if
+    /// this is `nil`.
     package var checksum: ObjectChecksum.Algorithm?
     package var declaredChecksum: ObjectChecksum?
     package var customerKey: CustomerKey?
@@ -81,7 +82,7 @@ package struct CopyPartRequest: Sendable {
     package var sourceRange: ClosedRange<Int>?
     package var sourceConditions = ReadConditions()
     package var authorizeSource: ObjectAuthorizer?
-    /// As for ``CopyRequest``.
+    /// Called repeatedly as the bytes are read. Throwing aborts the copy.
     package var checkAccess: @Sendable () async throws -> Void = {}
     package var customerKey: CustomerKey?
     package var sourceKey: CustomerKey?

@@ -3,8 +3,8 @@ import NIOCore
 import Synchronization
 
 /// The response body of a GET: the verified bytes of an object or of a byte range, in order. The
-/// consumer pulls them, and only one step is fetched ahead, so memory is bounded whatever the
-/// object's size.
+/// consumer pulls them, and only one step (a few 64 KiB blocks) is fetched ahead, so memory is
+/// bounded whatever the object's size.
 package struct ObjectBody: AsyncSequence, Sendable {
     package typealias Element = ByteBuffer
 
@@ -28,6 +28,7 @@ package struct ObjectBody: AsyncSequence, Sendable {
         private let reading: ChunkReadContext
         private let cursor: ReadCursor
         private let blocksMax: Int
+        /// Where the reader found a chunk that its assigned nodes could not serve.
         private let stray: BodyReader.StrayCopy?
 
         /// - Parameter reader: Has read the first bytes, and may be fetching the next.

@@ -102,7 +102,7 @@ package struct CopyRequest: Sendable {
     package var source: ObjectAddress
     package var destination: ObjectAddress
     package var sourceConditions = ReadConditions()
-    /// Also gets the source's tags.
+    /// Decides whether the source version may be read. It sees that version's tags.
     package var authorizeSource: ObjectAuthorizer?
     package var conditions = WriteConditions()
     /// The new metadata for the directive REPLACE; `nil` for the directive COPY.

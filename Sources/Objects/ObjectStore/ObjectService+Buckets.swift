@@ -122,7 +122,7 @@ extension ObjectService {
             try await Mutation.isOn(.deletesRememberedBucket) ? resolve(name) : lookUp(name)
         try await fence(bucket)
         if bucket.migration == .ended {
-            // An interrupted migration has left its record of local changes.
+            // An interrupted migration has left its record of the keys that clients changed here.
             try await ImportCleanup(self).endImport(bucket.id, migration: .max)
         }
         shared.createdBuckets.withLock { $0.removeAll { $0 == bucket.id } }

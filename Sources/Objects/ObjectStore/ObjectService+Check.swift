@@ -12,8 +12,8 @@ extension ObjectService {
     ///
     /// - Parameters:
     ///   - entries: Rows of a catalogue walk that includes bodies.
-    ///   - formerMembers: Nodes whose failure to respond does not keep a chunk from being reported
-    ///     as corrupt.
+    ///   - formerMembers: Nodes that are no longer cluster members. Their failure to respond does
+    ///     not keep a chunk from being reported as corrupt.
     /// - Returns: At most one result for each chunk or inline body, in order.
     package func check(
         _ entries: [ProtoWalkEntry], formerMembers: Set<NodeID>
@@ -91,6 +91,7 @@ private final class CopyReader: Sendable {
         let wrapped = chunks.isEmpty ? entry.body.inline.key : entry.body.chunked.key
         guard reading.keys.key(wrapped.kek) != nil else {
             var check = CopyCheck()
+            // Report the missing key-encryption key once per body, not for each chunk.
             if position == 0, entry.firstChunk == 0 { check.lacksKey = entry.address }
             return check
         }

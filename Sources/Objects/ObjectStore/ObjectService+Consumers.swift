@@ -2,9 +2,10 @@ import Core
 import Foundation
 import Messages
 
-// Stores a bucket's notification and replication configurations. Each defines consumers: change log
-// queues for one target each. They are kept in the bucket's range, so they apply to every change
-// that begins after they were acknowledged.
+// Stores a bucket's notification and replication configurations. Each defines consumers: queues of
+// the bucket's changes, one for each webhook, broker or store that receives them. They are kept in
+// the Raft group with the bucket's objects (its range), so they apply to every change that begins
+// after they were acknowledged.
 extension ObjectService {
     /// - Parameter document: The configuration as clients read it back; empty to remove it.
     package func setConsumers(

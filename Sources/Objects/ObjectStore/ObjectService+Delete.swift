@@ -3,8 +3,9 @@ import Messages
 
 package typealias DeleteOutcome = Result<DeleteResult, ObjectStoreError>
 
-// DeleteObject and DeleteObjects. A request takes one of three paths: through the migration if one
-// is active, the older command before feature version 3, or else a DeleteVersions command.
+// DeleteObject and DeleteObjects. A request takes one of three paths: `deleteVisible` while the
+// bucket is being migrated from another store, `deleteUnversioned` before the cluster supports
+// object versions (feature version 3), or else a DeleteVersions command.
 extension ObjectService {
     /// DeleteObject. Succeeds whether or not the key exists, unless `If-Match` requires it.
     ///
@@ -60,6 +61,7 @@ extension ObjectService {
                     outcomes += try await delete(
                         rest, as: Self.targets(startingWith: rest), in: bucket, owner: owner)
                 } catch {
+                    // Once a command has committed, its outcomes must reach the client.
                     guard !outcomes.isEmpty else { throw error }
                     outcomes += rest.map { _ in .failure(error) }
                 }

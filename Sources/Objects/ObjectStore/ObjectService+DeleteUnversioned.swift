@@ -90,5 +90,6 @@ extension ObjectService {
 }
 
 extension DeleteEntry {
+    /// Only the null version can exist, so deleting any other version succeeds without a command.
     fileprivate var mayExistUnversioned: Bool { version?.isNull ?? true }
 }

@@ -77,6 +77,11 @@ extension ObjectService {
 
     /// Looks up the version at `address` and authorizes access to it. During a migration, the
     /// version may exist only at the source store.
+    ///
+    /// - Parameters:
+    ///   - withBody: Also returns where the bytes are.
+    ///   - withParts: Also loads the part list, if the version is only at the source store.
+    ///   - needsLock: Throws, after authorization, if the bucket does not have S3 Object Lock.
     func find(
         _ address: ObjectAddress, _ bucket: BucketInfo, withBody: Bool = false,
         withParts: Bool = false, withTags: Bool = false, needsLock: Bool = false,
@@ -93,7 +98,7 @@ extension ObjectService {
         var headETag: String?
         if bucket.readsThrough {
             let visible = try await requireReadThrough().lookUp(request, in: bucket, of: self)
-            response = visible.answer
+            response = visible.response
             remote = visible.remote
             headETag = visible.headETag
         } else {
@@ -191,7 +196,8 @@ extension ObjectService {
     /// Reserves memory, reads the first bytes of `range`, and returns the body to stream.
     ///
     /// - Parameters:
-    ///   - isCopied: Whether memory for writing the copy is reserved too.
+    ///   - isCopied: The bytes are read for CopyObject or UploadPartCopy. Memory for writing them
+    ///     is then reserved too, and damage is not recorded.
     ///   - key: The object's key, to look it up again or to record damage if a chunk has no good
     ///     copy.
     func open(
@@ -200,9 +206,12 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> ObjectBody {
         guard !range.isEmpty else { return ObjectBody(length: 0, first: nil, rest: nil) }
         if let remote = found.remote { return try await remote.open(range, isCopied: isCopied) }
+        // A transfer with a bandwidth limit holds its memory for long, so it also gets small
+        // buffers.
         let isScarce = budget.isScarce || caller.transfer != nil
         let widest = found.info.size < ErasureProfile.codedBytesMin ? nil : widestProfile
-        // An erasure-coded step costs K requests, so double its length if memory allows.
+        // A step (one round of fetches) of an erasure-coded chunk costs K requests, so double its
+        // length if memory allows.
         let scale = widest != nil && budget.isPlentiful ? 2 : 1
         let blocksMax =
             isScarce

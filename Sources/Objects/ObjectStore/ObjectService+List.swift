@@ -3,8 +3,8 @@ import Foundation
 import Messages
 
 extension ObjectService {
-    /// ListObjects and ListObjectsV2: one page is one query to the range, except during a
-    /// migration.
+    /// ListObjects and ListObjectsV2. One page is one catalogue query. During a migration from
+    /// another store, that store's listing is merged in.
     package func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
         let after: [UInt8] =
             switch request.start {

@@ -3,7 +3,8 @@ import Foundation
 import Messages
 
 extension ObjectService {
-    /// ListObjectVersions: one page is one query to the range, except during a migration.
+    /// ListObjectVersions. One page is one catalogue query. During a migration from another store,
+    /// that store's listing is merged in.
     package func listVersions(
         _ request: ListVersionsRequest
     ) async throws(ObjectStoreError) -> VersionPage {
@@ -32,7 +33,8 @@ extension ObjectService {
         }
     }
 
-    /// The fallback before feature version 3: lists each object as the null version of its key.
+    /// The fallback before the cluster supports versions (feature version 3): lists each object as
+    /// the only version of its key, with the id `null`.
     private func listNullVersions(
         _ request: ListVersionsRequest, in bucket: BucketInfo
     ) async throws(ObjectStoreError) -> VersionPage {

@@ -197,7 +197,8 @@ extension ObjectService {
             throw .preconditionFailed(condition: "x-amz-if-match-initiated-time")
         }
         try await withBucket(address.object.reference) { bucket throws(ObjectStoreError) in
-            // `find` hides the uploads of a migration, which clients may not abort.
+            // A migration from another store copies parts through uploads of its own. `find` throws
+            // for those, so that clients cannot abort them.
             if bucket.readsThrough { _ = try await find(address) }
             var command = ProtoAbortUpload()
             command.bucket = bucket.id.rawValue

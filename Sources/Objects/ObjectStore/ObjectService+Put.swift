@@ -29,6 +29,7 @@ extension ObjectService {
         let bucket = try await resolve(request.address.reference)
         try await checkLock(forBytes: request.length, request.protection, in: bucket)
         try await checkQuota(forBytes: request.length, request.address.key, in: bucket)
+        // During a migration, a conditional write first copies the object that it replaces.
         try await importForWrite(request.address.key, if: request.conditions, in: bucket)
         // A body of unknown length is buffered first, in a buffer that grows by doubling.
         let buffered = request.lengthMax.flatMap {
@@ -101,14 +102,14 @@ extension ObjectService {
             return try await commitWithinQuota(kind, in: bucket, conditions: conditions)
         } catch .uncertain(let why) {
             // The command may have been applied or may still be, so the chunks must stay. If it
-            // never is, the sweep deletes them as unreferenced.
+            // never is, the sweep (a background job) deletes them as unreferenced.
             if Mutation.isOn(.unknownIsDiscarded) { writer.discard(stored) }
             throw .uncertain(why)
         } catch .noSuchBucket {
             writer.discard(stored)
             guard try await lookUp(.named(bucket.name)).id != bucket.id else { throw .noSuchBucket }
-            // The name belongs to a new bucket, but the chunks' owner records identify the deleted
-            // one. The client must send the bytes again.
+            // The name belongs to a new bucket, but the owner records stored with the chunks
+            // identify the deleted one. The client must send the bytes again.
             throw .slowDown(.bucketRecreated(name: bucket.name))
         } catch {
             writer.discard(stored)

@@ -21,7 +21,8 @@ extension ObjectService {
         return merged
     }
 
-    /// - Returns: `nil` before feature version 3.
+    /// - Returns: `nil` before feature version 3. The caller then lists the objects, each as the
+    ///   only version of its key.
     func visibleVersions(
         _ query: ProtoListVersions, in bucket: BucketInfo
     ) async throws(ObjectStoreError) -> ProtoVersionList? {
@@ -42,7 +43,10 @@ extension ObjectService {
     /// Copies a version from the source before its metadata is changed. A request that will be
     /// rejected imports nothing.
     ///
-    /// - Parameter check: Evaluates the request's conditions.
+    /// - Parameters:
+    ///   - withTags: Whether `authorize` and `check` see the version's tags.
+    ///   - needsLock: The change needs a bucket with S3 Object Lock.
+    ///   - check: Evaluates the request's conditions.
     func importForChange(
         _ address: ObjectAddress, in bucket: BucketInfo, withTags: Bool, needsLock: Bool = false,
         _ authorize: ObjectAuthorizer?,
@@ -61,8 +65,8 @@ extension ObjectService {
     /// Evaluates a write's conditions against the visible object, and imports that object if they
     /// hold. Call it before reserving memory for the write, because the import reserves its own.
     ///
-    /// - Returns: The version that the commit must require; `nil` if the range can evaluate the
-    ///   conditions by itself.
+    /// - Returns: The version that the commit must require; `nil` without a migration or without
+    ///   conditions, when the write can be committed as it is.
     @discardableResult
     func importForWrite(
         _ key: ObjectKey, if conditions: WriteConditions, in bucket: BucketInfo
@@ -72,7 +76,9 @@ extension ObjectService {
             key, if: conditions, in: bucket, of: self)
     }
 
-    /// Commits a client's write. During a migration, its conditions apply to the visible object.
+    /// Commits a client's write. During a migration, its conditions apply to the visible object:
+    /// that object is imported, and the commit requires that it is still current. If it is not,
+    /// both steps are repeated.
     func commit(
         write kind: ProtoRangeCommand.OneOf_Kind, in bucket: BucketInfo, conditions: WriteConditions
     ) async throws(ObjectStoreError) -> ProtoRangeResult {

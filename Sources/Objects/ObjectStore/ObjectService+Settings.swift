@@ -23,7 +23,8 @@ extension ObjectService {
         }
     }
 
-    /// PutBucketVersioning. A bucket with object lock cannot be suspended.
+    /// PutBucketVersioning. `enabled: false` suspends versioning, which a bucket with object lock
+    /// refuses.
     package func setVersioning(
         enabled: Bool, of bucket: some BucketReferring
     ) async throws(ObjectStoreError) {
@@ -75,7 +76,7 @@ extension ObjectService {
         guard try await settings(of: bucket).isLockEnabled else { throw .objectLockNotEnabled }
     }
 
-    /// Sets the requested retention and legal hold on a new head.
+    /// Sets the requested retention and legal hold in a new version's head (its metadata record).
     func protect(_ head: inout ProtoObjectHead, by protection: ObjectProtection) {
         if let retention = protection.retention { head.retention = retention }
         // Release 0.1.0 accepts a request with the legal hold off, but does not store that.

@@ -42,6 +42,7 @@ extension ObjectService {
         let parts = try await checkedQuery(.listParts(query), bucket: bucket.id).parts
         // A completed upload keeps its part rows for readers, but is no longer open.
         guard parts.hasUpload else { throw .noSuchUpload }
+        // Hide the uploads through which a migration copies objects from another store.
         if parts.upload.isImport, bucket.readsThrough { throw .noSuchUpload }
         return parts
     }

@@ -56,8 +56,8 @@ extension ObjectService {
         }
     }
 
-    /// Replaces both of the bucket's limits. Stored objects stay, even if they exceed the new
-    /// quota.
+    /// Replaces the bucket's limits on bytes and on objects. Stored objects stay, even if they
+    /// exceed the new quota.
     package func setQuota(
         _ quota: ProtoQuota, of bucket: BucketInfo
     ) async throws(ObjectStoreError) {

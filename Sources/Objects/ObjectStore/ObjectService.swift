@@ -19,7 +19,8 @@ package final class ObjectService: Sendable {
         /// The ids of the buckets that this gateway created last, or is creating. Placement counts them
         /// before the cached cluster view does.
         let createdBuckets = Mutex<[BucketID]>([])
-        /// Set by the module `Migration`. Read only for buckets that have or had a migration.
+        /// Serves buckets that are being migrated from another store. Set by the module
+        /// `Migration`, and read only for buckets that have or had a migration.
         package let readThrough = Mutex<(any ReadThrough)?>(nil)
         fileprivate let kms = Mutex<(any KMSKeySource)?>(nil)
     }
@@ -27,17 +28,23 @@ package final class ObjectService: Sendable {
     package let caller: Caller
     package let shared: Shared
     package let cluster: any ClusterStateClient
+    /// `cluster`, if it can also report the catalogue's load, for the inline limit and for placing
+    /// buckets.
     let load: (any CatalogueLoadClient)?
     let catalogue: any CatalogueClient
     package let clocks: any Clocks
     package let random: Randomness
     package let writer: BodyWriter
+    /// The storage nodes on which a request has just failed.
     let avoided: AvoidedNodes
     package let budget: MemoryBudget
     package let accountQuotas: AccountQuotas
     private let chunks: any ChunkClient
+    /// The keys that encrypt each object's data key.
     let keys: KeyRing
+    /// The chunk writes in flight, whose timeouts `stragglers` checks.
     private let writeMonitor: WriteMonitor
+    /// Detects transfers that take much longer than usual.
     private let stragglers: StragglerMonitor
 
     package init(

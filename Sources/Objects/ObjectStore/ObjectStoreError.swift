@@ -13,8 +13,8 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     case noSuchKey
     /// 404 NoSuchVersion.
     case noSuchVersion
-    /// The version is a delete marker: 404 NoSuchKey if the request has no version id, else 405
-    /// MethodNotAllowed.
+    /// The version is a delete marker: 405 MethodNotAllowed if the request has a version id
+    /// (`isNamed`), else 404 NoSuchKey.
     case deleteMarker(VersionID, modified: WallTime, isNamed: Bool)
     /// 400 InvalidArgument.
     case invalidVersionID
@@ -24,7 +24,8 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     case objectLockNotEnabled
     /// 409 InvalidBucketState with this message.
     case invalidBucketState(String)
-    /// 400 InvalidRequest: the request needs feature version 3.
+    /// 400 InvalidRequest: the request needs feature version 3, which is active only once all nodes
+    /// have been upgraded.
     case upgradeNotFinished
     /// 404 NoSuchUpload.
     case noSuchUpload

@@ -65,8 +65,9 @@ package enum ObjectStoreLimits {
     /// The most chunks in one discard request to a node.
     package static var discardedMax: Int { ProcessOverrides.limit(1000, tight: 1) }
     package static let bucketPageMax = 10_000
-    /// The uploads that DeleteBucket aborts before it retries the bucket fence, and its total time
-    /// limit. After that the client must retry, because many clients time out after a minute.
+    /// The uploads that DeleteBucket aborts before it tries again to fence the bucket (close it for
+    /// writes), and its total time limit. After that the client must retry, because many clients
+    /// time out after a minute.
     static var uploadsPerFence: Int { ProcessOverrides.limit(100, tight: 5) }
     static let bucketFenceTimeout: UInt64 = 20_000
 
@@ -75,7 +76,7 @@ package enum ObjectStoreLimits {
     package static let writeGrace: UInt64 = 2_000
     /// The shorter wait for a straggler that acknowledges no other write either: this long, or
     /// ``hedgeFactor`` times what the quorum took. ``stalledWait`` applies instead if the node has
-    /// stalled recently.
+    /// stalled: a recent write went on without it, and it has acknowledged none since.
     static let stragglerWait: UInt64 = 250
     static let stalledWait: UInt64 = 25
     /// The wait for such a node when its flow-control window is closed. It is longer, because that

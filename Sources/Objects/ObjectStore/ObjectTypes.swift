@@ -60,7 +60,9 @@ package struct BucketInfo: Hashable, Sendable {
     /// The revision at which its policy or other documents last changed, or at which it was
     /// created.
     package let documentsRevision: UInt64
+    /// Whether the bucket is being, or has been, migrated from another S3 store.
     package var migration = ProtoBucketMigration.none
+    /// Whether bucket replication has stored versions whose ids have another store's format.
     var hasForeignReplicas = false
     package init(
         id: BucketID, name: String, created: WallTime, owner: String, documentsRevision: UInt64 = 0

@@ -12,10 +12,10 @@ import S3
 /// |      0 |     1 | version    | 2; SSE-C: 3; SSE-KMS: 4; release 0.1.0: 1    |
 /// |      1 |     8 | kek        | identifier of the key-encryption key         |
 /// |      9 |    12 | nonce      | random                                       |
-/// |     21 |     n | sealed     | AES-256-GCM of the fields below, 0..<21 authenticated |
+/// |     21 |     n | ciphertext | AES-256-GCM of the fields below, 0..<21 authenticated |
 /// |  21+n  |    16 | tag        |                                              |
 ///
-/// | offset | bytes | sealed field |                                            |
+/// | offset | bytes | inner field  |                                            |
 /// |-------:|------:|--------------|--------------------------------------------|
 /// |      0 |     8 | bucket       |                                            |
 /// |      8 |    16 | write        | random id shared by the chunks of one body |
@@ -26,7 +26,7 @@ import S3
 /// |     52 |     8 | body bytes   | plaintext; 0 if unknown, never in the last chunk |
 /// |     60 |     8 | written      | milliseconds since 1970                    |
 /// |     68 |    12 | key nonce    | the wrapped data key of the body …         |
-/// |     80 |    48 | key sealed   | … under the same key-encryption key        |
+/// |     80 |    48 | wrapped key  | … under the same key-encryption key        |
 /// |    128 |   1+n | bucket name  | length and UTF-8; not in version 1         |
 /// |        |   1+n | content type | the same; empty if none, or too long       |
 /// |        |    48 | key check    | salt and digest; from version 3            |
@@ -56,6 +56,7 @@ package struct OwnerRecord: Hashable, Sendable {
     package var write: CommandID
     package var upload: UploadID?
     package var part = 0
+    /// The chunk's position in its body, from 0.
     package var chunk = 0
     package var chunkBytes = 0
     package var bodyBytes: Int

@@ -38,8 +38,8 @@ package enum PartLayout {
         return sizes.prefix(guessesMax).map { uniform(size: size, partBytes: $0) }
     }
 
-    /// Returns internal parts for an object whose own parts, or whose whole body, cannot be stored
-    /// as they are.
+    /// Returns parts of a size chosen here, for an object that cannot be stored with its original
+    /// parts or as a single body.
     package static func internalParts(size: Int, partBytesMax: Int) -> [SourcePart] {
         let wanted = min(internalPartBytes, partBytesMax)
         return uniform(size: size, partBytes: max(wanted, divide(size, by: Limits.partCountMax)))

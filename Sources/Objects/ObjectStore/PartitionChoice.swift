@@ -42,8 +42,8 @@ struct PartitionChoice: Hashable, Sendable {
         return nil
     }
 
-    /// Picks a partition of the profile at random. All its nodes must be able to take a fragment,
-    /// so that one of them may still fail during the write.
+    /// Picks a random partition for an erasure-coded chunk of this profile (K+M). All its nodes
+    /// must be able to take a fragment, so that one of them may still fail during the write.
     static func choose(
         _ profile: ErasureProfile, _ snapshot: ClusterSnapshot, avoiding: Set<NodeID>,
         random: inout some RandomNumberGenerator
@@ -81,7 +81,8 @@ struct PartitionChoice: Hashable, Sendable {
             && up.contains(where: \.isFull)
     }
 
-    /// The three levels of preference for a replicated chunk, best first.
+    /// The three levels of preference for a replicated chunk, best first: all replicas accept
+    /// writes and none is avoided; all accept writes; a write quorum does.
     private enum Tier: CaseIterable {
         case all, allOfMap, quorum
 

@@ -47,6 +47,7 @@ final class PendingFetch: HedgedFetch {
         state.withLock { $0.1 = fetch }
     }
 
+    /// Cancels a hedged fetch that has taken several times the `usual` milliseconds of a fetch.
     func abandonStragglers(usual: UInt64, now: MonotonicTime) {
         guard let hedge, now.milliseconds >= hedge.began + ObjectStoreLimits.hedgeMin else {
             return

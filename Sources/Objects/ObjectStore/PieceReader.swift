@@ -11,6 +11,9 @@ struct PieceReader<Source: ByteSource>: ~Copyable {
     /// The body's length. If the client did not declare it, `nil` until the source has ended.
     private(set) var length: Int?
 
+    /// - Parameters:
+    ///   - claims: The digests that the client declared or requested.
+    ///   - lanes: If set, computes the MD5 in a batch with those of other uploads.
     init(_ source: Source, length: Int?, claims: BodyClaims, lanes: MD5Lanes?) {
         precondition(length ?? 0 >= 0)
         self.source = source

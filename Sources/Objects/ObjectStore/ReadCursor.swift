@@ -57,7 +57,7 @@ struct ReadCursor: Sendable {
     let upload: Data?
     private var segments: [Part] = []
     private var segment = 0
-    /// The index of the segment's chunk that holds the next byte, and that chunk's object offset.
+    /// The index of the part's chunk that holds the next byte, and that chunk's object offset.
     private var chunk = 0
     private var chunkStart = 0
     private(set) var position: Int
@@ -139,7 +139,8 @@ struct ReadCursor: Sendable {
         let last = (wantedEnd - 1) / Limits.blockBytes
         let fetchable = ObjectStoreLimits.fetchBlocksMax * (id.profile?.dataCount ?? 1)
         var blocks = first..<min(last + 1, first + blocksMax, first + fetchable)
-        // End the step at a stripe boundary, so that a degraded read fetches no stripe twice.
+        // In an erasure-coded chunk, end the step at a boundary between stripes (groups of K
+        // blocks), so that a read that must reconstruct fetches no stripe twice.
         if let count = id.profile?.dataCount, blocks.upperBound <= last, blocks.count >= count {
             let longest = blocks.upperBound / count * count - first
             // Even out the steps, to avoid a short last one that still costs K requests.

@@ -9,13 +9,17 @@ package enum SlowDownCause: Hashable, Sendable {
     case memoryInUse
     /// The ``MemoryShare`` of an account with a bandwidth limit is exhausted.
     case shareInUse
+    /// This gateway's clock is ahead of the catalogue leader's.
     case clockAhead
-    /// A chunk was created before the sweep fence, so the catalogue refused to reference it.
+    /// A chunk was created before the sweep fence, the cut-off time before which unreferenced
+    /// chunks may be deleted, so the catalogue refused to reference it.
     case chunkTooOld(detail: String)
+    /// The same, but the sweep fence lies in the future. This gateway dates new chunks at the fence
+    /// from then on, so a retry succeeds.
     case fenceAdopted
     /// The bucket's name means another bucket than when the upload began.
     case bucketRecreated(name: String)
-    /// The source of a migration failed to serve a request that read through to it.
+    /// The store from which the bucket is being migrated failed to serve a request.
     case source(SourceFailure)
     /// A cause that no code needs to tell apart. A string literal creates one.
     case other(String)

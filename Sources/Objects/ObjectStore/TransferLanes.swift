@@ -1,8 +1,8 @@
 import Synchronization
 
 /// A semaphore that limits the concurrent transfers of a migration or replication; a *lane* is one
-/// permit. Each key in progress holds one lane, and borrows idle ones for its versions and parts,
-/// so nested work can neither deadlock nor exceed the limit.
+/// permit. Each object key that is being copied holds one lane, and borrows idle ones for its
+/// versions and parts, so nested work can neither deadlock nor exceed the limit.
 package final class TransferLanes: Sendable {
     private struct State {
         var idle: Int

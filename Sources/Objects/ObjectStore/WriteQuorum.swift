@@ -5,7 +5,7 @@ import Core
 ///
 /// ```
 /// acked by all                        → commit, nothing missing
-/// answered by all, acked by a quorum  → commit, the others missing
+/// all replied, acked by a quorum      → commit, the others missing
 /// acked by a quorum                   → grace period, then commit with the others missing
 /// a quorum can no longer ack          → lost
 /// ```

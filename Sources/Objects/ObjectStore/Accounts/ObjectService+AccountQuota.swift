@@ -24,6 +24,8 @@ extension ObjectService {
     }
 
     /// Rejects a write that would exceed the quota, before its body is read. Reserves nothing.
+    ///
+    /// - Parameter growth: The write's size, less that of the data that it replaces.
     func checkAccountQuota(growth: Int, in bucket: BucketInfo) async throws(ObjectStoreError) {
         guard growth > 0, let account = accountQuotas.owner(of: bucket, for: caller) else { return }
         let verdict = try await account.meter.admit(

@@ -25,13 +25,17 @@ struct QuotaLedger {
     /// Running totals. Their difference is the size of the writes in flight.
     private var admittedBytes = 0
     private var settledBytes = 0
-    private var measurement: (bytes: Int, mark: Checkpoint)?
+    private var measurement: (bytes: Int, checkpoint: Checkpoint)?
 
     func checkpoint(at now: MonotonicTime) -> Checkpoint {
         Checkpoint(settledBytes: settledBytes, time: now)
     }
 
-    mutating func record(_ bytes: Int, since mark: Checkpoint) { measurement = (bytes, mark) }
+    /// Stores a measurement of the account's stored bytes, with the checkpoint taken before it
+    /// began.
+    mutating func record(_ bytes: Int, since checkpoint: Checkpoint) {
+        measurement = (bytes, checkpoint)
+    }
 
     mutating func admit(_ bytes: Int) { admittedBytes += bytes }
 
@@ -39,14 +43,15 @@ struct QuotaLedger {
     mutating func settle(_ bytes: Int) { settledBytes += bytes }
 
     func fitsWithoutMeasuring(_ bytes: Int, quota: Int, at now: MonotonicTime) -> Bool {
-        guard let time = measurement?.mark.time else { return false }
+        guard let time = measurement?.checkpoint.time else { return false }
         return now.milliseconds < time.milliseconds + Self.reuseMilliseconds
             && verdict(on: bytes + Self.reuseFreeBytesMin, quota: quota) == .fits
     }
 
     func verdict(on bytes: Int, quota: Int) -> Verdict {
-        guard let (stored, mark) = measurement else { return .undecided }
+        guard let (stored, checkpoint) = measurement else { return .undecided }
         if stored + bytes > quota { return .exceeds }
-        return stored + bytes + admittedBytes - mark.settledBytes <= quota ? .fits : .undecided
+        return stored + bytes + admittedBytes - checkpoint.settledBytes <= quota
+            ? .fits : .undecided
     }
 }

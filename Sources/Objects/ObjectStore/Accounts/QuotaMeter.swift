@@ -37,10 +37,10 @@ actor QuotaMeter {
 
     private func run(_ measure: Measure) async -> ObjectStoreError? {
         defer { running = nil }
-        let mark = ledger.checkpoint(at: clocks.monotonic)
+        let checkpoint = ledger.checkpoint(at: clocks.monotonic)
         do {
             let bytes = try await measure()
-            ledger.record(bytes, since: mark)
+            ledger.record(bytes, since: checkpoint)
             return nil
         } catch {
             return error

@@ -101,9 +101,10 @@ package struct RestoreWriter: Sendable {
         }
     }
 
+    /// Builds the owner record: the metadata, stored with a chunk, that identifies its object.
     private func owner(of chunk: ProtoChunkToRestore, in bucket: BucketInfo) throws -> OwnerRecord {
         let key = try wrapped(chunk.dataKey)
-        // Salvage groups the chunks of a body by this id.
+        // Salvage, which recovers objects from owner records, groups a body's chunks by this id.
         let digest = Digest.of(bucket.id.rawValue.bigEndianBytes + key.nonce, .sha256)
         guard OwnerRecord.fits(key), let write = CommandID(bytes: digest.prefix(16)) else {
             throw ObjectStoreError.invalidRequest("A data key's SSE parameters are malformed.")

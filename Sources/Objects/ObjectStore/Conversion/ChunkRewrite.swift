@@ -3,8 +3,9 @@ import Messages
 import NIOCore
 import Placement
 
-/// Streams one chunk into a new chunk with the same ciphertext and owner record but another layout.
-/// The new chunk is unreferenced until ``Conversion`` swaps it into the catalogue.
+/// Streams one chunk into a new chunk with another layout (copies, or an erasure code) but the same
+/// ciphertext and owner record, the stored metadata that identifies its object. The new chunk is
+/// unreferenced until ``Conversion`` swaps it into the catalogue.
 struct ChunkRewrite {
     struct Written {
         let chunk: ChunkID
@@ -77,8 +78,9 @@ struct ChunkRewrite {
         }
     }
 
-    /// Reads the old chunk's owner record. It is copied unchanged, because salvage groups a body's
-    /// chunks by the write id in their records.
+    /// Reads the old chunk's owner record. It is copied unchanged, because salvage, which recovers
+    /// objects that the catalogue has lost, groups a body's chunks by the write id in their
+    /// records.
     private func ownerRecord() async throws -> [UInt8] {
         let snapshot = objects.cluster.snapshot
         let nodes = ReadOrder.candidates(

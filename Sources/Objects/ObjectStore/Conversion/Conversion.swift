@@ -1,8 +1,9 @@
 import Core
 import Messages
 
-/// Rewrites stored chunks in their bucket's layout: as copies, or erasure-coded with its profile.
-/// It writes a new chunk and then swaps the reference in the catalogue.
+/// Rewrites stored chunks in their bucket's layout: as copies, or erasure-coded with its profile
+/// (K+M, called `policy` here). It writes a new chunk and then swaps the reference in the
+/// catalogue.
 ///
 /// It keeps no state, and any number may run at once: the catalogue accepts only one replacement
 /// for a chunk, and the others are discarded.
@@ -18,7 +19,7 @@ package struct Conversion: Sendable {
     private let objects: ObjectService
     private let owners: any SalvageClient
 
-    /// - Parameter owners: Reads the owner records of the old chunks.
+    /// - Parameter owners: Reads the old chunks' owner records, which identify their objects.
     package init(objects: ObjectService, owners: any SalvageClient) {
         self.objects = objects
         self.owners = owners
@@ -71,8 +72,8 @@ package struct Conversion: Sendable {
         guard let ref = entry.body.chunked.chunks.first, let old = ChunkID(bytes: ref.id) else {
             return .skipped("a chunk reference is invalid")
         }
-        // A range that lists a small chunk already has feature version 5, which reaches gateways
-        // later.
+        // Small chunks are erasure-coded from feature version 5 on. A range that lists one for
+        // conversion has that version, but this gateway may learn of it later, and must then retry.
         let layout = ref.layout(under: policy, codesSmallChunks: true)
         guard layout != old.profile else { return .outdated }
         let codesSmallChunks = objects.cluster.snapshot.codesSmallChunks
@@ -101,7 +102,8 @@ package struct Conversion: Sendable {
                 .swapChunk(swap), bucket: BucketID(rawValue: entry.address.bucket))
             return .converted
         } catch {
-            // The new chunk may be referenced. If it is not, the sweep deletes it.
+            // The swap may have been applied, so keep the new chunk. If it was not, the sweep
+            // deletes the chunk as unreferenced.
             if case .uncertain = error { throw error }
             objects.writer.writing.discard([(new.chunk, new.nodes)])
             guard case .preconditionFailed = error else { throw error }

@@ -7,7 +7,7 @@ import Placement
 /// verified by decryption, so the chunk is read and verified as for a GET, encoded again, and
 /// compared with the fragment on each node.
 struct FragmentCheck {
-    /// Fetches blocks of one slot from a node, with the caller's retries.
+    /// Fetches blocks of one slot (a fragment's position) from a node, with the caller's retries.
     typealias Fetch = (_ slot: Int, _ blocks: Range<Int>, NodeID) async -> ChunkFetchReply
 
     private(set) var fragments: [(node: NodeID, copy: CopyCheck.Copy)]
@@ -20,6 +20,8 @@ struct FragmentCheck {
     /// - Parameters:
     ///   - span: The whole chunk.
     ///   - key: `nil` checks only that the fragments agree with each other.
+    ///   - formerMembers: Nodes that are no longer cluster members. Unless the map still assigns
+    ///     the chunk to one, its failure to respond does not leave the result unknown.
     init(
         _ span: BlockSpan, key: [UInt8]?, _ reading: ChunkReadContext, formerMembers: Set<NodeID>,
         fetch: Fetch
@@ -57,6 +59,7 @@ struct FragmentCheck {
         }
     }
 
+    /// Compares the fragment on the node at `index` with the re-encoded blocks, which are by slot.
     private mutating func compare(
         _ index: Int, _ expected: [[ByteBuffer]], from stripe: Int, _ fetch: Fetch
     ) async -> CopyCheck.Copy {

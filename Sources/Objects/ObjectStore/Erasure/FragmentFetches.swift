@@ -9,7 +9,8 @@ final class FragmentFetches: HedgedFetch {
         case failed(ChunkFetchFailure)
         /// Abandoned as slow, because other fragments can replace it.
         case slow
-        /// Failed in a way that proves nothing about the fragment: see ``ChunkFetchReply``.
+        /// The bytes may have been spoiled in transit, which proves nothing about the fragment. The
+        /// reader fetches them again with the node's checksums and TLS.
         case inconclusive
     }
 
@@ -30,6 +31,8 @@ final class FragmentFetches: HedgedFetch {
     private let began: UInt64
     private let state: Mutex<State>
 
+    /// - Parameter verifiesTags: The assembler verifies each block, so the nodes may skip their
+    ///   checksums and TLS.
     init(
         _ plan: FragmentPlan, _ layout: StripeLayout, into assembler: SpanAssembler,
         _ reading: ChunkReadContext, verifiesTags: Bool

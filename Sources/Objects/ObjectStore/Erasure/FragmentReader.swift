@@ -14,15 +14,16 @@ final class FragmentReader {
         let fetches: FragmentFetches?
     }
 
-    /// An invalid slot, used as a probe: each node responds with the slot it holds and sends no
-    /// data.
+    /// An invalid slot (fragment position), used as a probe: each node responds with the slot it
+    /// holds and sends no data.
     private static let noSlot = ErasureProfile.widthMax
 
     private let reading: ChunkReadContext
     private(set) var search: FragmentSearch
     /// The nodes whose repair has been requested; `nil` if this reader requests no repairs.
     private var reported: Set<NodeID>?
-    /// Set after an inconclusive fetch. From then on, the nodes verify their checksums and use TLS.
+    /// Set after an inconclusive fetch: one that skipped the node's checksums or TLS, and returned
+    /// wrong or too few bytes. From then on, the nodes verify their checksums and use TLS.
     private var needsChecks = false
 
     init(
@@ -49,7 +50,8 @@ final class FragmentReader {
     }
 
     /// Fetches until the span is complete. The loop terminates because every iteration excludes a
-    /// node or a set of sources, or uses up a survey or a round.
+    /// node or a set of sources, or uses up a round or its survey (a probe of all storage nodes for
+    /// fragments).
     ///
     /// - Returns: The whole blocks of the span.
     func finish(_ transfer: Transfer) async throws(ObjectStoreError) -> ByteBuffer {
@@ -83,6 +85,7 @@ final class FragmentReader {
         }
     }
 
+    /// - Returns: `nil` if too few usable fragments are known.
     private func fetch(_ assembler: SpanAssembler, isSurveyed: Bool) -> FragmentFetches? {
         let avoided = reading.avoidedNodes
         // Survey before using a node that is down: it can cost a timeout, and a restored map may

@@ -58,6 +58,8 @@ struct FragmentSearch {
     /// The nodes that reported which fragment they hold, and have not failed since.
     var foundNodes: [NodeID] { reportedSlots.keys.filter { failures[$0] == nil }.sorted() }
 
+    /// Records a failed fetch of the given slot. A node that reports another slot has not failed:
+    /// it becomes a source for that slot.
     mutating func note(_ failure: ChunkFetchFailure, from node: NodeID, asked: Int) {
         guard case .otherSlot(let slot) = failure else { return failures[node] = failure }
         // Accept only one correction from each node, so that the search terminates.
@@ -70,6 +72,8 @@ struct FragmentSearch {
 
     mutating func noteSlow(_ node: NodeID) { slow.insert(node) }
 
+    /// Excludes the plan's set of nodes, because their fragments yielded a block that failed
+    /// verification.
     mutating func reject(_ plan: FragmentPlan) { rejected.insert(Set(plan.fetches.map(\.node))) }
 
     /// Plans to read only data fragments, unless reconstruction would use healthier nodes.

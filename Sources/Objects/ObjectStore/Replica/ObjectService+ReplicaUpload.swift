@@ -33,8 +33,8 @@ extension ObjectService {
             return upload
         }
         var create = CreateUploadRequest(request.address, owner: owner)
-        // The chunks' owner records need the content type. The other metadata arrives with the
-        // completion.
+        // The owner record that is stored with each chunk needs the content type. The other
+        // metadata arrives with the completion.
         create.attributes.headers = request.replica.head.headers.filter {
             $0.name == "content-type"
         }
@@ -125,6 +125,8 @@ extension ReplicaRequest {
         guard !parts.isEmpty, [0, parts.count].contains(Int(replica.head.partCount)),
             parts.reduce(0, { $0 + $1.size }) == size
         else { throw .invalidRequest("The parts do not add up to the replica.") }
+        // A version that the sender got by migration may not have its original part boundaries, so
+        // a checksum of the parts' checksums cannot be verified.
         guard let checksum, !(checksum.isComposite && replica.isImported),
             let combined = ObjectChecksum.ofParts(
                 parts, checksum.algorithm, checksum.isComposite ? .composite : .fullObject)

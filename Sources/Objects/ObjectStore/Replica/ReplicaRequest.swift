@@ -14,6 +14,7 @@ package struct ReplicaRequest: Sendable {
     let key: ObjectKey
     package let version: VersionID
     package let replica: ProtoReplica
+    /// Set only if the caller has authorized s3:BypassGovernanceRetention.
     package var bypassesGovernance = false
     /// The user who sent the request.
     package var initiator = ""

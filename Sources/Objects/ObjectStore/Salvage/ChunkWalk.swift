@@ -28,8 +28,8 @@ struct ChunkWalk {
             cursors[index] = await refilled(cursors[index])
         }
         cursors.removeAll { $0.page.isEmpty }
-        // Stop at the smallest id that any node's share reaches. Up to that id every node's list is
-        // loaded, so each chunk is returned with all of its nodes.
+        // Take at most `share` ids from each node, and stop at the smallest of their last ids. Up
+        // to that id every node's list is loaded, so each chunk is returned with all of its nodes.
         let share = max(1, SalvageLimits.copiesPerStep / max(1, cursors.count))
         guard let last = cursors.compactMap({ $0.page.prefix(share).last }).min() else {
             return nil

@@ -3,9 +3,9 @@ import Foundation
 import Messages
 import NIOCore
 
-/// Salvages a body that is encrypted with SSE-C or SSE-KMS, whose key is not available. The copy
-/// has the same ciphertext in new chunks, so the same key reads it. It has no checksum, and its
-/// ETag is random.
+/// For ``Salvage``, which recovers objects that the catalogue has lost: copies a body that is
+/// encrypted with SSE-C or SSE-KMS, whose key is not available. The copy has the same ciphertext in
+/// new chunks, so the same key reads it. It has no checksum, and its ETag is random.
 struct CiphertextCopy: Sendable {
     let objects: ObjectService
     let observer: any SalvageObserver

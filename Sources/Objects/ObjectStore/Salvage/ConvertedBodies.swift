@@ -3,9 +3,10 @@ import Messages
 
 /// Keeps ``Salvage`` from mistaking converted chunks for lost objects.
 ///
-/// A conversion rewrites a chunk in another layout under a new id. After a restore, the chunks that
-/// were converted since the backup are unreferenced, although the catalogue still has their objects
-/// and points to the old chunks. Such a body is lost only if those old chunks have been deleted.
+/// A conversion rewrites a chunk in another layout (copies, or an erasure code) under a new id.
+/// After the catalogue is restored from a backup, the chunks that were converted since that backup
+/// are unreferenced, although the catalogue still has their objects and points to the old chunks.
+/// Such a body is lost only if those old chunks have been deleted.
 struct ConvertedBodies {
     private static let rowsPerPage: UInt32 = 100
 

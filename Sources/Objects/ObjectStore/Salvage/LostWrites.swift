@@ -8,7 +8,8 @@ struct LostBody: Sendable {
         let id: ChunkID
         let index: Int
         let bytes: Int
-        /// An interrupted write or conversion can leave fewer than K fragments.
+        /// Whether enough copies or fragments exist. An interrupted write or conversion can leave
+        /// too few fragments of an erasure-coded chunk.
         let isReadable: Bool
     }
 
@@ -48,7 +49,8 @@ struct LostBody: Sendable {
     private static let clockSkewMillisecondsMax: Int64 = 15 * 60_000
 
     /// Whether all of its chunks were created before `time`. A creation time in the future is
-    /// ignored: such a chunk was dated at the sweep fence, not by the clock (``ChunkClock``).
+    /// ignored: such a chunk was not dated by the clock, but at a cut-off that clocks running ahead
+    /// had left in the future (see ``ChunkClock``).
     func precedes(_ time: WallTime, now: WallTime) -> Bool {
         let future = now.milliseconds + Self.clockSkewMillisecondsMax
         return written < time
@@ -63,7 +65,7 @@ struct LostBody: Sendable {
 struct LostWrite: Sendable {
     /// The id of the PUT's body, or of the upload.
     let id: CommandID
-    /// The owner record of any one of its chunks.
+    /// The owner record (the stored metadata that identifies the object) of any one of its chunks.
     let owner: OwnerRecord
     var bodies: [CommandID: LostBody] = [:]
     var memoryBytes = 0

@@ -1,7 +1,8 @@
 import Core
 
-/// The cluster calls that ``Salvage`` needs in addition to ``ObjectService``. ``Conversion`` also
-/// uses it to read owner records.
+/// The cluster calls that ``Salvage``, which recovers objects that the catalogue has lost, needs in
+/// addition to ``ObjectService``. ``Conversion`` also uses it to read owner records: the metadata,
+/// stored with each chunk, that identifies its object.
 package protocol SalvageClient: Sendable {
     /// Returns one page of the ids of the chunks that a node stores, in ascending order.
     func chunks(
@@ -35,7 +36,8 @@ package enum SalvageEvent: Hashable, Sendable {
     case nodeSkipped(NodeID, reason: String)
     /// The owner record of an unreferenced chunk cannot be read.
     case unreadableChunk(reason: String)
-    /// A write was skipped because it was in flight when the hold was set, or began later.
+    /// A write was skipped because it was in flight when the hold (the cluster-wide pause of
+    /// background deletion) was set, or began later.
     case writeSkipped
 }
 
@@ -80,6 +82,6 @@ package enum SalvageLimits {
     /// Attempts to copy an object, or one part of it, while the cluster responds with SlowDown.
     static let attemptsMax = 3
     static let retryPause = Duration.seconds(1)
-    /// The most part numbers that one note lists.
+    /// The most part numbers that one entry of ``SalvageResult/notes`` lists.
     static let listedGapsMax = 10
 }

@@ -2,8 +2,9 @@ import Core
 import Messages
 import NIOCore
 
-/// Writes the copy of one object that ``Salvage`` has assembled. It uses the normal PUT path, so
-/// the copy has its own ETag, checksum and chunks. The lost chunks are only read.
+/// Writes the copy of one lost object that ``Salvage`` has assembled from unreferenced chunks. It
+/// uses the normal PUT path, so the copy has its own ETag, checksum and chunks. The lost chunks are
+/// only read.
 struct SalvageCopy: Sendable {
     let objects: ObjectService
     let observer: any SalvageObserver

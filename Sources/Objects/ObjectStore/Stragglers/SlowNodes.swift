@@ -4,8 +4,9 @@ import Synchronization
 /// Tracks the storage nodes that this gateway has seen fall behind the others, so that reads and
 /// writes can avoid them.
 ///
-/// A *slow* node was late for a request, and others are preferred to it. A *stalled* node has also
-/// acknowledged no write since, so writes avoid it even if they must fall back to copies.
+/// A *slow* node was late for a request, and others are preferred to it. A *stalled* node was so
+/// late that a write went on without it, and has acknowledged no write since. Writes avoid it even
+/// if they must fall back from erasure coding to copies.
 final class SlowNodes: Sendable {
     private struct Record {
         let firstLateAt: UInt64

@@ -36,6 +36,7 @@ final class StragglerMonitor: Sendable {
         }
     }
 
+    /// - Parameter milliseconds: The fetch's duration, for the average; `nil` leaves it out.
     func remove(_ ticket: UInt64, after milliseconds: UInt64? = nil) {
         state.withLock { state in
             state.fetches[ticket] = nil

@@ -6,7 +6,7 @@ extension ImportState: ReadThrough {
     func lookUp(
         _ query: ProtoGetObject, in bucket: BucketInfo, of service: ObjectService
     ) async throws(ObjectStoreError) -> (
-        answer: ProtoRangeResponse, remote: (any RemoteObject)?, headETag: String?
+        response: ProtoRangeResponse, remote: (any RemoteObject)?, headETag: String?
     ) {
         let visible = try await ImportService(service).visibleVersion(
             query, in: bucket, allowsStale: true)
