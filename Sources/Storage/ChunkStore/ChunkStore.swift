@@ -45,7 +45,6 @@ package final class ChunkStore: Sendable {
         var stale: [StaleCopy]
         /// Dead extents that are waiting for their holes to be punched.
         var extentsToFree: [Extent] = []
-        var isFlushing = false
         /// The index is being copied, and must not change.
         var isIndexFrozen = false
         var isClosed = false

@@ -10,7 +10,7 @@ import Placement
 ///
 /// The map assigns each *slot* (fragment position) to an *owner* node, but a node may hold the
 /// fragment of another slot. Such a fragment is overwritten only after the slot's owner, or a
-/// *keeper* that holds it in the owner's place, has verified its own.
+/// *substitute* that holds it in the owner's place, has verified its own.
 ///
 /// No permit of ``CopySlots`` is held while waiting for a pull on another node, which may call
 /// back.
@@ -177,7 +177,7 @@ struct FragmentPull: Sendable {
         }
     }
 
-    /// Replaces the good local fragment of another slot, `held`, once that slot's owner or keeper
+    /// Replaces the good local fragment of another slot, `held`, once that slot's owner or substitute
     /// has read its own back.
     private mutating func exchange(_ held: Int) async -> Outcome {
         guard puller.slots.fragmentExchanges.begin(chunk) else { return .unreachable(me) }

@@ -32,7 +32,9 @@ struct RequestImport: Sendable {
         let bucket = context.bucket.id
         if let version {
             let name = ProtoVersionName.with { ($0.key, $0.version) = (key.data, version.data) }
-            if try await ImportService(objects).overrides([name], in: bucket) == [true] { return nil }
+            if try await ImportService(objects).overrides([name], in: bucket) == [true] {
+                return nil
+            }
         }
         let local = try await ImportService(objects).storedVersions(of: key.bytes, in: bucket)
         let stored = local.versions.first { version == nil || $0.version == version?.data }

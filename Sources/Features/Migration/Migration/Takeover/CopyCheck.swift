@@ -71,7 +71,9 @@ struct CopyCheck: Sendable {
     }
 
     private func hasChanged(_ pair: VersionPair, _ copy: ProtoListedVersion) async throws -> Bool {
-        let stored = try await ImportService(objects).storedVersions(of: pair.key, in: target.bucket.id).versions
+        let stored = try await ImportService(objects).storedVersions(
+            of: pair.key, in: target.bucket.id
+        ).versions
         guard let now = stored.first(where: { $0.version == pair.id }), now.origin == copy.origin
         else { return true }
         let (key, version) = try pair.name()
