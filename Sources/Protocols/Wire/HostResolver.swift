@@ -99,8 +99,8 @@ final class HostResolver: Sendable {
 
     private func begin(_ host: String) {
         let thread = DiskThread(name: "name-lookup", jobCountMax: 1)
-        let isTaken = thread.offer { [self] in end(host, Result { try lookUp(host) }) }
-        precondition(isTaken, "a new thread takes a job")
+        let isAccepted = thread.offer { [self] in end(host, Result { try lookUp(host) }) }
+        precondition(isAccepted, "a new thread takes a job")
         thread.stop()
     }
 
