@@ -67,7 +67,7 @@ package final class Coordinator: Service {
         package var problems: @Sendable () -> [String] = { [] }
         /// Whether storage nodes in this process (one per disk) are still starting. The first
         /// assignment of partitions waits for them.
-        package var awaitsDisks: @Sendable () -> Bool = { false }
+        package var areDisksStarting: @Sendable () -> Bool = { false }
         /// Called when the cluster has become idle.
         package var onIdle: @Sendable () -> Void = {}
         /// Called once the cluster id is known, before any request is served. The id is stored in

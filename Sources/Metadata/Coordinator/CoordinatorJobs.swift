@@ -47,7 +47,7 @@ struct CoordinatorJobs: Sendable {
             consensus: consensus, mirror: mirror, nodes: nodeController, blockers: blockers,
             backlog: backlog, pool: dependencies.pool, clocks: paced, logger: dependencies.logger,
             isStandalone: configuration.isAllInOne && proposal.members.count == 1,
-            awaitsDisks: dependencies.awaitsDisks)
+            areDisksStarting: dependencies.areDisksStarting)
         let voters = VoterController(
             consensus: consensus, mirror: mirror, probes: probes,
             expectedCount: configuration.policy.expectedCount, clocks: dependencies.clocks,
@@ -128,7 +128,7 @@ struct CoordinatorJobs: Sendable {
             isAlone: configuration.isAllInOne
                 && (state.cluster == nil ? isSoleFounder : state.isOneProcess),
             hasMap: state.partitions.first?.nodes.isEmpty == false,
-            isCalm: isQuiescent, changeCount: leadership.changeCount &+ changed.generation,
+            isQuiescent: isQuiescent, changeCount: leadership.changeCount &+ changed.generation,
             now: dependencies.clocks.monotonic)
         if mode == .idle, paced.mode != .idle { dependencies.onIdle() }
         paced.update(mode)
@@ -202,7 +202,7 @@ final class LeadershipRelay: ConsensusObserver {
     let wakeUps: AsyncStream<Void>
     private let continuation: AsyncStream<Void>.Continuation
     private let pending = Mutex(Pending())
-    private let batches = Atomic<UInt64>(0)
+    private let changeCounter = Atomic<UInt64>(0)
     /// Called when ``changeCount`` has risen.
     let onChange = Hook<Void>()
 
@@ -228,10 +228,10 @@ final class LeadershipRelay: ConsensusObserver {
     }
 
     /// Rises whenever any range applies entries, or this node gains or loses a leadership.
-    var changeCount: UInt64 { batches.load(ordering: .relaxed) }
+    var changeCount: UInt64 { changeCounter.load(ordering: .relaxed) }
 
     private func noteChange() {
-        batches.wrappingAdd(1, ordering: .relaxed)
+        changeCounter.wrappingAdd(1, ordering: .relaxed)
         onChange.callback?(())
     }
 

@@ -20,7 +20,7 @@ private final class ManualClocks: Clocks {
             -> Pace.Mode
         {
             pace.mode(
-                isAlone: isAlone, hasMap: hasMap, isCalm: isCalm, changeCount: changes,
+                isAlone: isAlone, hasMap: hasMap, isQuiescent: isCalm, changeCount: changes,
                 now: MonotonicTime(milliseconds: now))
         }
         #expect(mode(at: 10, changes: 0, hasMap: false) == .forming)

@@ -74,11 +74,11 @@ struct Housekeeper: Sendable {
     ///   - onlyLed: Whether to skip ranges that another node leads.
     ///   - round: Processes a part of a range's queue, advances the position, and returns the
     ///     number of rows completed.
-    private func work<Place>(
-        _ name: String, from start: Place, onlyLed: Bool = true,
-        _ round: (RangeID, inout Place) async throws -> Int
+    private func work<Cursor>(
+        _ name: String, from start: Cursor, onlyLed: Bool = true,
+        _ round: (RangeID, inout Cursor) async throws -> Int
     ) async throws {
-        var cursors: [RangeID: Place] = [:]
+        var cursors: [RangeID: Cursor] = [:]
         while !Task.isCancelled {
             var count = 0
             for range in consensus.ranges where range != .system {

@@ -29,7 +29,7 @@ struct LifecycleWorker {
         clock = LifecycleClock(context)
     }
 
-    private var elapsed: Int64 { Int64(context.clocks.monotonic.milliseconds) }
+    private var monotonicMilliseconds: Int64 { Int64(context.clocks.monotonic.milliseconds) }
 
     /// Runs until cancelled.
     mutating func run() async throws {
@@ -66,7 +66,7 @@ struct LifecycleWorker {
             configured = (state.revision, targets)
         }
         let before = passes
-        let now = elapsed
+        let now = monotonicMilliseconds
         var due: [LifecycleCatalogue] = []
         var backlog: Int64 = 0
         passes = [:]
@@ -112,20 +112,20 @@ struct LifecycleWorker {
         _ target: LifecycleCatalogue, _ pass: inout LifecyclePass
     ) async throws -> Bool {
         let (document, revision) = try await target.rules()
-        pass.read(rules: document, revision: revision, now: elapsed)
-        guard pass.dueAt <= elapsed else { return false }
+        pass.read(rules: document, revision: revision, now: monotonicMilliseconds)
+        guard pass.dueAt <= monotonicMilliseconds else { return false }
         let rules = try LifecycleConfiguration(document: document).rules
         let prefixes = LifecycleEvaluator(rules, day: settings.day).byPrefix
         let interval = settings.interval(afterPassAt: try await clock.now())
-        pass.begin(nextDueAt: elapsed + interval)
-        let end = elapsed + CoordinatorLimits.lifecycleTurnMilliseconds
+        pass.begin(nextDueAt: monotonicMilliseconds + interval)
+        let end = monotonicMilliseconds + CoordinatorLimits.lifecycleTurnMilliseconds
         while pass.prefix < prefixes.count {
-            guard elapsed < end else { return true }
+            guard monotonicMilliseconds < end else { return true }
             let (prefix, evaluator) = prefixes[pass.prefix]
             try await step(target, under: prefix, by: evaluator, &pass)
         }
         report(pass.counts, of: target.bucket)
-        pass.finish(now: elapsed)
+        pass.finish(now: monotonicMilliseconds)
         return false
     }
 
@@ -134,7 +134,7 @@ struct LifecycleWorker {
         _ target: LifecycleCatalogue, under prefix: [UInt8], by rules: LifecycleEvaluator,
         _ pass: inout LifecyclePass
     ) async throws {
-        let start = elapsed
+        let start = monotonicMilliseconds
         let scope = LifecyclePlan.scope(of: rules, under: prefix, in: target.bucket.id)
         let query = ProtoRangeQuery.with {
             $0.walk.scope = scope
@@ -170,7 +170,8 @@ struct LifecycleWorker {
         if plan.count == own.count { pass.advance(past: page) }
         let least = settings.pageMilliseconds(
             examined: examined, deletions: plan.count)
-        try await context.clocks.sleep(for: .milliseconds(max(1, start + least - elapsed)))
+        try await context.clocks.sleep(
+            for: .milliseconds(max(1, start + least - monotonicMilliseconds)))
     }
 
     private func record(_ counts: LifecycleCounts, in pass: inout LifecyclePass) {

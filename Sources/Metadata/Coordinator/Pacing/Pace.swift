@@ -28,12 +28,12 @@ struct Pace {
     ///   - isAlone: The cluster has no nodes outside this process.
     ///   - hasMap: The cluster map, which assigns partitions to storage nodes, exists.
     ///   - changeCount: Rises with each change of the catalogue or of a node's liveness.
-    ///   - isCalm: No heartbeat is late, no partition is moving and no replica is damaged.
+    ///   - isQuiescent: No heartbeat is late, no partition is moving and no replica is damaged.
     mutating func mode(
-        isAlone: Bool, hasMap: Bool, isCalm: Bool, changeCount: UInt64, now: MonotonicTime
+        isAlone: Bool, hasMap: Bool, isQuiescent: Bool, changeCount: UInt64, now: MonotonicTime
     ) -> Mode {
         let now = now.milliseconds
-        if changeCount != self.changeCount || !isCalm {
+        if changeCount != self.changeCount || !isQuiescent {
             self.changeCount = changeCount
             changedAt = now
         }

@@ -29,7 +29,7 @@ struct PartitionMover: Sendable {
     let isStandalone: Bool
     /// Whether storage nodes in this process (one per disk) are still starting. The first
     /// assignment of partitions waits for them.
-    let awaitsDisks: @Sendable () -> Bool
+    let areDisksStarting: @Sendable () -> Bool
 
     /// How long the set of storage nodes must stay the same before the first assignment.
     static let settleMilliseconds: UInt64 = 1_000
@@ -274,7 +274,7 @@ struct PartitionMover: Sendable {
             down: Set(storage.map(\.id).filter { entries[$0]?.state != .up }),
             full: queue.excludedNodes(now: now), disks: memory.disks,
             failures: queue.failures(now: now),
-            isSettled: !awaitsDisks()
+            isSettled: !areDisksStarting()
                 && (isComplete || now - memory.changedAt.milliseconds >= Self.settleMilliseconds))
     }
 

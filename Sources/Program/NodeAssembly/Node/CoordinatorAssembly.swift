@@ -37,7 +37,7 @@ enum CoordinatorAssembly {
         let publishers = TokenPublisher.all(of: base)
         dependencies.onIdle = { dst_allocator_trim() }
         let disks = base.shared?.disks
-        dependencies.awaitsDisks = { disks?.hasStarted == false }
+        dependencies.areDisksStarting = { disks?.hasStarted == false }
         dependencies.problems = {
             base.problems() + publishers.compactMap(\.problem)
                 + (disks?.problems(reportedBy: nil) ?? [])
