@@ -176,13 +176,13 @@ struct CensusRun {
         let query = ProtoFindQueued.with { $0.chunks = items.map(\.chunk.data) }
         let queued = Set(
             try await Self.queryWithRetries(.findQueued(query), of: range, context).queued.chunks)
-        let newest = LeaderStateReader(
+        let leaderState = LeaderStateReader(
             consensus: context.consensus, mirror: context.mirror, pool: context.pool,
             clocks: context.clocks)
-        map = try await newest.state(since: map)
+        map = try await leaderState.state(since: map)
         let verdicts = try await verdicts(of: items, probesAllNodes: true)
         let before = map
-        map = try await newest.state(since: before)
+        map = try await leaderState.state(since: before)
         let recent = context.clocks.wall.milliseconds - CensusLimits.recentWriteMilliseconds
         var again: [Item] = []
         for (var item, var verdict) in zip(items, verdicts) {

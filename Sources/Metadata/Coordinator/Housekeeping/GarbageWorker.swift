@@ -27,7 +27,7 @@ struct GarbageWorker: Sendable {
 
     static let callDeadline = TimeAmount.seconds(10)
 
-    private var newest: LeaderStateReader {
+    private var leaderState: LeaderStateReader {
         LeaderStateReader(consensus: consensus, mirror: mirror, pool: pool, clocks: clocks)
     }
 
@@ -109,7 +109,7 @@ struct GarbageWorker: Sendable {
         let failed = unresponsive.union(await delete(chunksByNode))
         unresponsive = failed
         // If a partition moved meanwhile, a new replica node may have a copy that was not deleted.
-        let after = try await newest.state(since: before)
+        let after = try await leaderState.state(since: before)
         let done = rows.filter { row in
             row.chunks.compactMap { ChunkID(bytes: $0) }.allSatisfy { chunk in
                 let now = replicaNodes(of: chunk, in: after)

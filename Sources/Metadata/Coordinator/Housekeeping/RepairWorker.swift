@@ -45,7 +45,7 @@ struct RepairWorker: Sendable {
     /// Nodes without a recent heartbeat.
     var down: @Sendable () -> Set<NodeID> = { [] }
 
-    private var newest: LeaderStateReader {
+    private var leaderState: LeaderStateReader {
         LeaderStateReader(consensus: consensus, mirror: mirror, pool: pool, clocks: clocks)
     }
 
@@ -162,7 +162,7 @@ struct RepairWorker: Sendable {
     ///   replica node may still lack the chunk.
     private func unmoved(_ jobs: [RepairJob], by before: ClusterState) async throws -> [RepairJob] {
         guard !jobs.isEmpty else { return [] }
-        let after = try await newest.state(since: before)
+        let after = try await leaderState.state(since: before)
         return jobs.filter { before.place(of: $0.chunk) == after.place(of: $0.chunk) }
     }
 

@@ -106,13 +106,13 @@ struct LifecycleCatalogue: Sendable {
     /// `revision`. It reads from the system range's leader, because the mirror (this node's
     /// in-memory copy of that range) may lack a hold or new rules.
     private func confirm(_ revision: UInt64) async throws {
-        let state = try await newest.state(since: context.mirror.state)
+        let state = try await leaderState.state(since: context.mirror.state)
         let current = state.bucketsByName[bucket.name]
         guard !state.hold.isSet, current?.id == bucket.id, current?.documentsRevision == revision
         else { throw LifecycleError.superseded }
     }
 
-    private var newest: LeaderStateReader {
+    private var leaderState: LeaderStateReader {
         LeaderStateReader(
             consensus: context.consensus, mirror: context.mirror, pool: context.pool,
             clocks: context.clocks)
