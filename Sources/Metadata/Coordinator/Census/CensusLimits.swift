@@ -26,7 +26,7 @@ enum CensusLimits {
 
     /// The interval between checkpoints of a long census or catalogue comparison, which bounds the
     /// work that a restart repeats.
-    static var checkpoint: UInt64 { ProcessOverrides.limit(5_000, tight: 20) }
+    static var checkpointMilliseconds: UInt64 { ProcessOverrides.limit(5_000, tight: 20) }
 
     static let tick = Duration.milliseconds(500)
     static let refreshPause = Duration.seconds(2)

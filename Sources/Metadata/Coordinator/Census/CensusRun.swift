@@ -89,7 +89,7 @@ struct CensusRun {
             // A checkpoint does not store pending clearances, so none is saved while there are any.
             guard next != nil, clearances.isEmpty,
                 context.clocks.monotonic.milliseconds >= savedAt.milliseconds
-                    + CensusLimits.checkpoint,
+                    + CensusLimits.checkpointMilliseconds,
                 context.consensus.featureVersion(of: range) >= FeatureVersion.integrity
             else { continue }
             updateTotals()

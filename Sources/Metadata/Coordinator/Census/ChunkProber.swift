@@ -28,9 +28,9 @@ struct ChunkProber {
         unresponsive = unresponsive.filter {
             now - $1.milliseconds < CensusLimits.unresponsiveSkipMilliseconds
         }
-        let asked = positions.filter { unresponsive[$0.key] == nil }.sorted { $0.key < $1.key }
+        let toProbe = positions.filter { unresponsive[$0.key] == nil }.sorted { $0.key < $1.key }
         let replies = await withTaskGroup(of: (NodeID, ProtoProbeChunksReply?).self) { group in
-            for (node, positions) in asked {
+            for (node, positions) in toProbe {
                 group.addTask { [context] in
                     (node, await Self.probeNode(node, about: positions.map { chunks[$0] }, context))
                 }

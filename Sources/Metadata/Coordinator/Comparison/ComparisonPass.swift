@@ -73,7 +73,7 @@ struct ComparisonPass: Sendable {
     private mutating func save(before span: ProtoDigestSpan) async {
         peers.records.running.withLock { [position] in $0?.progress.comparedRows = position.rows }
         let now: UInt64 = context.clocks.monotonic.milliseconds
-        guard now >= savedAt + CensusLimits.checkpoint, reason != .followUp,
+        guard now >= savedAt + CensusLimits.checkpointMilliseconds, reason != .followUp,
             tally.differing.isEmpty,
             context.consensus.store(of: range)?.hasChecksums == true,
             var status = peers.records[range]
