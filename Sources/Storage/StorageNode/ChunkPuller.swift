@@ -184,12 +184,12 @@ package struct ChunkPuller: Sendable {
         defer { slots.release(kind) }
         // Cancelled while waiting for the slot. The caller ignores the outcome.
         if Task.isCancelled { return .failed }
-        var replaces = false
+        var replacing = false
         let isTrusted = isKnownGood || Mutation.isOn(.repairTrustsHeader)
         switch await checkLocalCopy(chunk, kind, verifying: !isTrusted) {
         case .good: return .present
         case .deleted: return .settled
-        case .bad: replaces = true
+        case .corrupt: replacing = true
         case .absent: break
         case .cancelled: return .failed
         case .refused(let status, let detail): return .refused(status, detail)
@@ -200,7 +200,8 @@ package struct ChunkPuller: Sendable {
             let untried = Redundancy(of: chunk, available: sources.count - index)
             let transfer = ChunkTransfer(
                 store: store, pool: pool, budget: budget, logger: logger, chunk: chunk,
-                kind: untried.isLastCopy(of: sources.count) ? .lastCopy : kind, replacing: replaces)
+                kind: untried.isLastCopy(of: sources.count) ? .lastCopy : kind, replacing: replacing
+            )
             switch await transfer.run(from: source) {
             case .settled, .present: return .settled
             case .failed, .partial: continue
@@ -214,7 +215,7 @@ package struct ChunkPuller: Sendable {
     /// The state of this node's own copy of a chunk.
     enum LocalCopy {
         case good(slot: Int?)
-        case bad, absent, deleted, cancelled
+        case corrupt, absent, deleted, cancelled
         case refused(ProtoChunkStatus, String)
     }
 
@@ -230,7 +231,7 @@ package struct ChunkPuller: Sendable {
             switch error {
             case .notFound: return .absent
             case .deleted: return .deleted
-            case .corrupt: return .bad
+            case .corrupt: return .corrupt
             default:
                 let status = ChunkStatus(error)
                 return .refused(status.status, status.detail)

@@ -68,7 +68,7 @@ struct FragmentPull: Sendable {
         case .cancelled: return .failed
         case .refused(let status, let detail): return .refused(status, detail)
         case .absent: outcome = await fetch(replacing: false)
-        case .bad: outcome = await fetch(replacing: true)
+        case .corrupt: outcome = await fetch(replacing: true)
         case .good(let held?) where held != survey.slot && !Mutation.isOn(.anySlotConfirms):
             outcome = await exchange(held)
         case .good:
@@ -88,11 +88,11 @@ struct FragmentPull: Sendable {
         let peers = peers
         let chunk = chunk
         let nodes = candidates.filter { $0 != me }
-        let asked = nodes.filter {
+        let probed = nodes.filter {
             failures[$0] == nil && (!map.isDown($0) || includingDown && sources.contains($0))
         }
         let found = await withTaskGroup(of: (NodeID, FragmentSurvey.Holding?).self) { group in
-            for node in asked {
+            for node in probed {
                 group.addTask { (node, await peers.probe([chunk], on: node)?.first) }
             }
             var found: [NodeID: FragmentSurvey.Holding] = [:]
@@ -189,7 +189,8 @@ struct FragmentPull: Sendable {
         if confirmed == .tombstone { return .settled }
         if confirmed == .slot(held) { return await fetch(replacing: true) }
         await probe(includingDown: false)
-        if let slotNode = survey.nodeWithSlot(of: held), await readBack(on: slotNode) == .slot(held)
+        if let substitute = survey.substitute(of: held),
+            await readBack(on: substitute) == .slot(held)
         {
             return await fetch(replacing: true)
         }

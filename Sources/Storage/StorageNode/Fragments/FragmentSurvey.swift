@@ -123,7 +123,7 @@ struct FragmentSurvey: Sendable {
         // each could be waiting for the other.
         let isCycle = isKeptElsewhere(slot) && misplaced.contains(owner)
         guard isDeclined || isCycle || holdings[owner] == .lost else { return .unreachable(owner) }
-        let isDuplicate = holdings[owner] == .slot(held) || nodeWithSlot(of: held) != nil
+        let isDuplicate = holdings[owner] == .slot(held) || substitute(of: held) != nil
         return isDuplicate ? .unreachable(owner) : .present
     }
 
@@ -131,7 +131,7 @@ struct FragmentSurvey: Sendable {
     /// node may rely for that slot. A node relies only on nodes before it in a strict order, so
     /// that two nodes with the same slot never both overwrite it: nodes that stay in the partition
     /// come before a move's destinations, then lower slots before higher ones.
-    func nodeWithSlot(of held: Int) -> NodeID? {
+    func substitute(of held: Int) -> NodeID? {
         (owners.filter(place.nodes.contains) + place.destinations).prefix { $0 != me }
             .first { $0 != owners[held] && holdings[$0] == .slot(held) }
     }
