@@ -55,8 +55,8 @@ struct ReadCursor: Sendable {
 
     /// The upload id of a multipart object, under which its parts are stored; otherwise `nil`.
     let upload: Data?
-    private var segments: [Part] = []
-    private var segment = 0
+    private var loadedParts: [Part] = []
+    private var partIndex = 0
     /// The index of the part's chunk that holds the next byte, and that chunk's object offset.
     private var chunk = 0
     private var chunkStart = 0
@@ -72,23 +72,23 @@ struct ReadCursor: Sendable {
         case .multipart(let multipart): upload = multipart.upload
         case .inline, .chunked:
             upload = nil
-            segments = [Part(body: body, range: 0..<size)]
+            loadedParts = [Part(body: body, range: 0..<size)]
         case nil: throw .damaged("an object without a body")
         }
     }
 
     /// Supplies the parts, in order, after ``Next/needsParts(offset:)``.
     mutating func add(_ parts: [ProtoPart]) throws(ObjectStoreError) {
-        segments = parts.map { part in
+        loadedParts = parts.map { part in
             Part(body: part.body, range: Int(part.offset)..<Int(part.offset + part.size))
         }
-        segment = 0
+        partIndex = 0
         chunk = 0
-        guard let first = segments.first, first.range.contains(position) else {
+        guard let first = loadedParts.first, first.range.contains(position) else {
             throw .damaged("the parts of an object leave out byte \(position)")
         }
         chunkStart = first.range.lowerBound
-        for (left, right) in zip(segments, segments.dropFirst())
+        for (left, right) in zip(loadedParts, loadedParts.dropFirst())
         where left.range.upperBound != right.range.lowerBound {
             throw .damaged("the parts of an object leave out byte \(left.range.upperBound)")
         }
@@ -97,16 +97,18 @@ struct ReadCursor: Sendable {
     /// - Parameter blocksMax: The most blocks in one step.
     mutating func next(blocksMax: Int) throws(ObjectStoreError) -> Next {
         guard position < end else { return .end }
-        while segment < segments.count, position >= segments[segment].range.upperBound {
-            segment += 1
+        while partIndex < loadedParts.count, position >= loadedParts[partIndex].range.upperBound {
+            partIndex += 1
             chunk = 0
-            if segment < segments.count { chunkStart = segments[segment].range.lowerBound }
+            if partIndex < loadedParts.count {
+                chunkStart = loadedParts[partIndex].range.lowerBound
+            }
         }
-        guard segment < segments.count else {
+        guard partIndex < loadedParts.count else {
             guard upload != nil else { throw .damaged("a body ends before its object") }
             return .needsParts(offset: position)
         }
-        let current = segments[segment]
+        let current = loadedParts[partIndex]
         switch current.body.kind {
         case .inline(let inline):
             let start = current.range.lowerBound

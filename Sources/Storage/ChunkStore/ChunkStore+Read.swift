@@ -216,13 +216,13 @@ extension ChunkStore {
 
     /// Clears the chunk's corrupt status after all of it was read correctly. Disk errors can be
     /// transient.
-    package func noteGood(_ chunk: ChunkID) {
+    package func clearCorrupt(_ chunk: ChunkID) {
         state.withLock { $0.corrupt.remove(chunk) }
     }
 
     /// Records that no other node has a good copy of these corrupt chunks, which removes them from
     /// ``problems``.
-    package func noteIrreparable(_ chunks: [ChunkID]) {
+    package func markIrreparable(_ chunks: [ChunkID]) {
         state.withLock { state in
             for chunk in chunks { state.corrupt.markIrreparable(chunk) }
         }
@@ -230,7 +230,7 @@ extension ChunkStore {
 
     /// Marks as corrupt the copies that an earlier process found so, if they are still stored.
     /// Blocks.
-    package func noteCorrupt(_ chunks: [ChunkID]) throws(ChunkStoreError) {
+    package func markCorrupt(_ chunks: [ChunkID]) throws(ChunkStoreError) {
         for chunk in chunks where try contains(chunk) {
             state.withLock { $0.corrupt.insert(chunk) }
         }

@@ -248,7 +248,7 @@ package final class ChunkStore: Sendable {
     /// since, sorted by id.
     package var corruptChunks: [ChunkID] { state.withLock { $0.corrupt.all }.sorted() }
 
-    /// The corrupt chunks of which no other node has a good copy: see ``noteIrreparable(_:)``.
+    /// The corrupt chunks of which no other node has a good copy: see ``markIrreparable(_:)``.
     package var irreparableChunks: Set<ChunkID> { state.withLock { $0.corrupt.irreparable } }
 
     /// Whether there is buffer memory for another large write. Repair writes skip this check,

@@ -254,7 +254,7 @@ package struct ChunkPuller: Sendable {
                 _ = try reader.read(piece)
             }.get()
         }
-        store.noteGood(reader.chunk)
+        store.clearCorrupt(reader.chunk)
     }
 
     // MARK: Partitions

@@ -151,7 +151,7 @@ struct ChunkScrub: Sendable {
                 try reader.read(blocks).count
             }
         }
-        store.noteGood(reader.chunk)
+        store.clearCorrupt(reader.chunk)
         verifiedCount.add(1)
     }
 

@@ -148,12 +148,12 @@ enum ChunkSender {
         _ read: (UnsafeMutableRawBufferPointer) -> Output
     ) -> Output {
         let count = reader.byteRange(of: blocks).count
-        var response: Output?
+        var output: Output?
         bytes.writeWithUnsafeMutableBytes(minimumWritableBytes: count) { raw in
-            response = read(UnsafeMutableRawBufferPointer(rebasing: raw[..<count]))
+            output = read(UnsafeMutableRawBufferPointer(rebasing: raw[..<count]))
             return count
         }
-        return response!
+        return output!
     }
 }
 

@@ -36,7 +36,7 @@ struct CorruptChunks: Sendable {
     static func load(into store: ChunkStore, from files: NodeFiles) async throws {
         try await files.run {
             let bytes = files.corrupt.read() ?? []
-            try store.noteCorrupt(
+            try store.markCorrupt(
                 stride(from: 0, to: bytes.count - 15, by: 16).compactMap {
                     ChunkID(bytes: bytes[$0..<$0 + 16])
                 })
@@ -61,7 +61,7 @@ struct CorruptChunks: Sendable {
             let version = gate.map.featureVersion
             // Older feature versions have no census, so there the node keeps reporting the copies.
             if version >= FeatureVersion.recovery, census.isSettled(featureVersion: version) {
-                store.noteIrreparable(handedOver)
+                store.markIrreparable(handedOver)
                 handedOver = []
             }
             let known = store.irreparableChunks.union(handedOver)

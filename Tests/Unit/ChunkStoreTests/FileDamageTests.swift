@@ -254,9 +254,9 @@ import Testing
         async throws
     {
         let store = try await filled()
-        try store.noteCorrupt([chunks[0], chunk(99)])
+        try store.markCorrupt([chunks[0], chunk(99)])
         #expect(store.problems == ["corrupt chunks: \(chunks[0].hex)"])
-        store.noteIrreparable([chunks[0]])
+        store.markIrreparable([chunks[0]])
         #expect(store.problems.isEmpty)
         #expect(try store.presence(of: [chunks[0], chunks[1]]) == [.corrupt, .stored])
         await store.close()

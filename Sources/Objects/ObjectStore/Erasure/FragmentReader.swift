@@ -114,7 +114,7 @@ final class FragmentReader {
                 reading.stragglers.slowNodes.noteLate(fetch.node, now: reading.clocks.monotonic)
                 reading.counters.count { $0.hedgedReads += 1 }
             case .failed(let failure):
-                search.note(failure, from: fetch.node, asked: fetch.slot)
+                search.note(failure, from: fetch.node, requestedSlot: fetch.slot)
                 if !failure.isResponse {
                     reading.avoided.note(fetch.node, now: reading.clocks.monotonic)
                 }
@@ -179,7 +179,7 @@ final class FragmentReader {
             nodes.removeFirst(probes.count)
             for probe in probes {
                 let failure = await probe.take()?.failure ?? .unreachable("it ignored the slot")
-                search.note(failure, from: probe.node, asked: Self.noSlot)
+                search.note(failure, from: probe.node, requestedSlot: Self.noSlot)
             }
         }
     }

@@ -60,10 +60,10 @@ struct FragmentSearch {
 
     /// Records a failed fetch of the given slot. A node that reports another slot has not failed:
     /// it becomes a source for that slot.
-    mutating func note(_ failure: ChunkFetchFailure, from node: NodeID, asked: Int) {
+    mutating func note(_ failure: ChunkFetchFailure, from node: NodeID, requestedSlot: Int) {
         guard case .otherSlot(let slot) = failure else { return failures[node] = failure }
         // Accept only one correction from each node, so that the search terminates.
-        if layout.slots.contains(slot), slot != asked, reportedSlots[node] ?? slot == slot {
+        if layout.slots.contains(slot), slot != requestedSlot, reportedSlots[node] ?? slot == slot {
             reportedSlots[node] = slot
         } else {
             failures[node] = .unreachable("its fragment changed during the read")
