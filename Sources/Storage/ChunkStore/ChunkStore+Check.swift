@@ -27,19 +27,19 @@ extension ChunkStore {
     /// Describes the file that was changed from outside. If set, close and reopen the store.
     package var fileDamage: String? { state.withLock { $0.fileDamage } }
 
-    /// Why acknowledged copies may be missing here, until ``noteRepaired(_:)``. Unlike
+    /// Why acknowledged copies may be missing here, until ``clearDamage(_:)``. Unlike
     /// ``fileDamage``, it survives a restart, and the store keeps working.
     package var damage: StoreDamage? { damageRecord.current }
 
     /// Records a possible loss of copies that the store cannot see itself, such as a disk that was
     /// replaced by an older image.
-    package func noteDamage(_ reason: String) async {
+    package func recordDamage(_ reason: String) async {
         await runMaintenance { $0.damageRecord.record(reason) }
     }
 
     /// Clears `damage` after a repair has fetched all that other nodes have. The repair must have
     /// begun after `damage` was read.
-    package func noteRepaired(_ damage: StoreDamage) async {
+    package func clearDamage(_ damage: StoreDamage) async {
         await runMaintenance { store in
             do throws(DiskError) {
                 try store.damageRecord.clear(damage)

@@ -364,11 +364,11 @@ extension Recovery {
                 segments.addStale(copy.extent)
             }
             let size = try files.file(number).size()
-            let isOpen =
+            let isAppendable =
                 !segment.isSealed && found.header.kind != nil && size >= found.header.bytes
                 && !found.isDamaged && !found.hasBadHeader
-            if isOpen { segments.activate(number) } else { segments.retire(number) }
-            if !isOpen, segments.beginRemovalIfDead(number) {
+            if isAppendable { segments.activate(number) } else { segments.retire(number) }
+            if !isAppendable, segments.beginRemovalIfDead(number) {
                 files.remove(number)
                 try disk.remove(SegmentHeader.fileName(number))
                 segments.removed(number)

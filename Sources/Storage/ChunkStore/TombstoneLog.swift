@@ -164,12 +164,12 @@ struct TombstoneLog {
             let bytes = try unreadable.read(
                 0..<min(size, max(fileBytes, ChunkStoreLimits.tombstoneFileBytes)), of: file,
                 named: Self.fileName(number))
-            let isWhole = unreadable.failureCount == failuresBefore
+            let isReadable = unreadable.failureCount == failuresBefore
             // A crashed process may have left these records only in the page cache.
             if number >= position.file {
                 let start = number == position.file ? position.offset : 0
                 let end = Self.usedBytes(bytes)
-                if isWhole {
+                if isReadable {
                     try file.writeAgain(min(start, end)..<end)
                 } else {
                     try Self.writeAgain(bytes, in: file, from: start, to: end)
@@ -177,7 +177,8 @@ struct TombstoneLog {
                 try file.sync()
             }
             // Do not append to a file with unreadable pages: a partial write to such a page fails.
-            let isAppendable = try hasCurrentHeader(bytes, number) && size >= fileBytes && isWhole
+            let isAppendable =
+                try hasCurrentHeader(bytes, number) && size >= fileBytes && isReadable
             var one = Found(number: number, file: file, isAppendable: isAppendable)
             damaged += try Self.read(bytes, of: &one, after: position, found: found)
             all.append(one)

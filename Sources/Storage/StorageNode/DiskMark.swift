@@ -56,7 +56,7 @@ final class DiskMark: Sendable {
             state.clusterMark.flatMap { $0 > max(state.synced, state.recorded) ? $0 : nil }
         }
         guard let known else { return false }
-        await store.noteDamage("the disk is an older copy")
+        await store.recordDamage("the disk is an older copy")
         state.withLock { $0.recorded = known }
         return true
     }

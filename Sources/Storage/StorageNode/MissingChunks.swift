@@ -85,7 +85,7 @@ struct MissingChunks: Sendable {
         while store.damage == damage, !census.isSettled(featureVersion: gate.map.featureVersion) {
             try await clocks.sleep(for: StorageNodeLimits.maintenancePause)
         }
-        await store.noteRepaired(damage)
+        await store.clearDamage(damage)
         guard store.damage == nil else {
             return try await clocks.sleep(for: StorageNodeLimits.maintenancePause)
         }

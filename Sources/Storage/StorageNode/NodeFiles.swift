@@ -53,7 +53,7 @@ final class NodeFiles: Sendable {
         let identity = store.identity.bytes
         let former = try await run { file.read() }
         guard former != identity else { return }
-        if former != nil { await store.noteDamage("the chunk store was emptied or replaced") }
+        if former != nil { await store.recordDamage("the chunk store was emptied or replaced") }
         guard store.damage?.isDurable != false else { return }
         try await run { try file.write(identity) }
     }

@@ -22,7 +22,7 @@ extension StorageNode {
             name: configuration.nodeName,
             clocks: dependencies.clocks, simulated: configuration.simulatedStore)
         store.divideMemory(by: dependencies.memoryDivisor)
-        if let fileDamage { await store.noteDamage(fileDamage) }
+        if let fileDamage { await store.recordDamage(fileDamage) }
         do {
             try await files.checkStoreIdentity(store)
         } catch {

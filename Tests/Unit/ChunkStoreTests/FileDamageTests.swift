@@ -115,7 +115,7 @@ import Testing
         store = try await open()
         let damage = try #require(store.damage)
         for id in chunks { try await write(id, to: store) }
-        await store.noteRepaired(damage)
+        await store.clearDamage(damage)
         await store.maintain()
         await store.close()
         store = try await open()
@@ -242,10 +242,10 @@ import Testing
 
     @Test func `a repair does not clear damage that was found after it began`() async throws {
         let store = try await filled()
-        await store.noteDamage("first")
+        await store.recordDamage("first")
         let first = try #require(store.damage)
-        await store.noteDamage("second")
-        await store.noteRepaired(first)
+        await store.recordDamage("second")
+        await store.clearDamage(first)
         #expect(store.damage != nil)
         await store.close()
     }

@@ -34,14 +34,14 @@ struct ChunkWalk {
         guard let last = cursors.compactMap({ $0.page.prefix(share).last }).min() else {
             return nil
         }
-        var replicaNodes: [ChunkID: [NodeID]] = [:]
+        var nodesByChunk: [ChunkID: [NodeID]] = [:]
         for index in cursors.indices {
             while let chunk = cursors[index].page.first, chunk <= last {
-                replicaNodes[chunk, default: []].append(cursors[index].node)
+                nodesByChunk[chunk, default: []].append(cursors[index].node)
                 cursors[index].page.removeFirst()
             }
         }
-        return replicaNodes
+        return nodesByChunk
     }
 
     private func refilled(_ cursor: Cursor) async -> Cursor {

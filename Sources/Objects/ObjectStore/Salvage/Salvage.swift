@@ -74,12 +74,12 @@ package struct Salvage: Sendable {
         var lost = LostWrites(from: first, memoryBytesMax: settings.memoryBytesMax)
         var walk = ChunkWalk(nodes: reachableNodes(), client: client, observer: observer)
         var failed: Set<NodeID> = []
-        while let replicaNodes = try await walk.next() {
-            for batch in Self.batches(replicaNodes.keys.sorted(), of: SalvageLimits.chunksPerQuery)
+        while let nodesByChunk = try await walk.next() {
+            for batch in Self.batches(nodesByChunk.keys.sorted(), of: SalvageLimits.chunksPerQuery)
             {
                 try observer.checkRunning()
                 let chunks = try await client.unreferenced(batch)
-                let records = try await owners(of: chunks, on: replicaNodes, skipping: &failed)
+                let records = try await owners(of: chunks, on: nodesByChunk, skipping: &failed)
                 for chunk in chunks {
                     do throws(ObjectStoreError) {
                         guard let record = records[chunk] else {
@@ -87,7 +87,7 @@ package struct Salvage: Sendable {
                         }
                         lost.add(
                             chunk, try OwnerRecord(decrypting: record, by: objects.writer.keys),
-                            nodeCount: replicaNodes[chunk]?.count ?? 0)
+                            nodeCount: nodesByChunk[chunk]?.count ?? 0)
                     } catch {
                         // Every pass finds this chunk again, so only the first reports it.
                         guard first == nil, isBeforeHold(chunk) else { continue }
@@ -113,12 +113,12 @@ package struct Salvage: Sendable {
 
     /// Reads each record from one node, and from the next one if that fails.
     private func owners(
-        of chunks: [ChunkID], on replicaNodes: [ChunkID: [NodeID]],
+        of chunks: [ChunkID], on nodesByChunk: [ChunkID: [NodeID]],
         skipping failed: inout Set<NodeID>
     ) async throws -> [ChunkID: [UInt8]] {
         var byNode: [NodeID: [ChunkID]] = [:]
         for chunk in chunks {
-            for node in replicaNodes[chunk] ?? [] { byNode[node, default: []].append(chunk) }
+            for node in nodesByChunk[chunk] ?? [] { byNode[node, default: []].append(chunk) }
         }
         var records: [ChunkID: [UInt8]] = [:]
         for (node, held) in byNode {

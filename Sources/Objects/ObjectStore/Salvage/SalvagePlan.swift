@@ -113,9 +113,11 @@ struct SalvagePlan: Sendable {
     private mutating func setDestination(_ write: LostWrite) throws {
         let fraction = String(1_000 + result.written.milliseconds % 1_000).suffix(3)
         let time = "\(ISODate.formatBasic(result.written).dropLast()).\(fraction)Z"
-        let mark = result.completeness == .whole ? "" : ".\(result.completeness.rawValue)"
+        let completenessSuffix =
+            result.completeness == .whole ? "" : ".\(result.completeness.rawValue)"
         let prefix = Array("\(result.bucket)/".utf8)
-        let suffix = Array("~\(time)-\(Hex.encode(write.id.low.bigEndianBytes))\(mark)".utf8)
+        let suffix = Array(
+            "~\(time)-\(Hex.encode(write.id.low.bigEndianBytes))\(completenessSuffix)".utf8)
         let key = result.key.bytes
         var kept = min(key.count, Limits.objectKeyBytesMax - prefix.count - suffix.count)
         // Do not cut inside a UTF-8 character.
