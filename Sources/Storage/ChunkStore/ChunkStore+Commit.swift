@@ -79,10 +79,10 @@ extension ChunkStore {
         case .image(let image):
             let entry = try entry(of: pending.chunk)
             let fragment = image.header.fragment
-            let isKnown = try isAlreadyStored(
+            let isStored = try isAlreadyStored(
                 pending.chunk, slot: fragment?.slot, bytes: pending.payloadBytes, entry: entry,
                 replacing: pending.replaces)
-            if isKnown { return nil }
+            if isStored { return nil }
             if let fragment { try ensureVersion(for: fragment) }
             let extent = try allocateExtent(pending.extentBytes, kind: kind)
             return Placed(pending: pending, extent: extent, former: entry?.location)

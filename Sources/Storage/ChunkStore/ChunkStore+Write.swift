@@ -361,16 +361,16 @@ extension ChunkStore {
 
     /// Releases the extent of a write that stored no chunk, and schedules the cleanup of its
     /// content.
-    func abandon(_ extent: Extent, of chunk: ChunkID, _ remains: ExtentContent) {
+    func abandon(_ extent: Extent, of chunk: ChunkID, _ content: ExtentContent) {
         state.withLock { state in
             state.segments.endWrite(extent, holding: nil)
-            switch remains {
+            switch content {
             case .nothing: break
             case .payload: state.extentsToFree.append(extent)
             case .header: Self.addStale(chunk, extent, in: &state)
             }
         }
-        if remains != .nothing { offerMaintenance { $0.reclaim() } }
+        if content != .nothing { offerMaintenance { $0.reclaim() } }
     }
 
     func diskFailed(_ error: DiskError) -> ChunkStoreError {

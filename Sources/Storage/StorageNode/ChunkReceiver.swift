@@ -191,12 +191,12 @@ private final class SmallWrite: Sendable {
             } catch {
                 return responder.respond(.failure(error))
             }
-            let response = self.responder
+            let writeResponder = self.responder
             bytes.withUnsafeReadableBytes { raw in
                 store.write(
                     announced.chunk, owner: announced.owner, payload: raw,
                     fragment: announced.fragment, checksum: sent
-                ) { response.respond($0) }
+                ) { writeResponder.respond($0) }
             }
         case .failed: responder.abandon()
         }
