@@ -56,7 +56,7 @@ import Testing
         let (channel, receiver) = try confirmed()
         let events = Events()
         let number = try #require(receiver.expect(events.take))
-        receiver.noteDue(number)
+        receiver.markDue(number)
         try channel.writeInbound(DirectPreface.frameHeader(transfer: number, length: 100))
         for _ in 0..<(trickles ? 4 : 2) {
             #expect(channel.isActive)

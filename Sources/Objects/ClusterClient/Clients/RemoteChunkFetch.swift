@@ -106,7 +106,7 @@ final class RemoteChunkFetch: ChunkFetch {
             return (state.isDirect ? state.direct : nil, state.hasDirectEnded || state.isCancelled)
         }
         guard let direct else { return }
-        direct.receiver.noteDue(direct.transfer)
+        direct.receiver.markDue(direct.transfer)
         if isDone { finish(nil) }
     }
 

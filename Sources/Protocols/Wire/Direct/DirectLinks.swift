@@ -13,7 +13,7 @@ package final class DirectLinks: Sendable {
         case connecting
         case open(DirectReceiver)
         /// No connection is attempted before this time.
-        case waiting(until: NIODeadline)
+        case retryDeferred(until: NIODeadline)
     }
 
     private struct State {
@@ -30,8 +30,8 @@ package final class DirectLinks: Sendable {
             switch state.links[node] {
             case .open(let receiver): return (receiver, false)
             case .connecting: return (nil, false)
-            case .waiting(let until) where pool.now < until: return (nil, false)
-            case .waiting, nil:
+            case .retryDeferred(let until) where pool.now < until: return (nil, false)
+            case .retryDeferred, nil:
                 state.links[node] = .connecting
                 return (nil, !state.isShutDown)
             }
@@ -54,7 +54,7 @@ package final class DirectLinks: Sendable {
         // A node in this process needs no direct connection: it passes buffers by reference.
         guard let address = configuration.addressOf(node), let endpoint = HostPort(address),
             address != configuration.localNodes?.address
-        else { return wait(for: node, pool) }
+        else { return deferRetry(of: node, pool) }
         let deadline = pool.now + WireLimits.directTokenLifetime
         pool.call(.directOffer, to: node, ByteBuffer(), deadline: deadline) { [self] result in
             do {
@@ -63,7 +63,7 @@ package final class DirectLinks: Sendable {
                 }
                 connect(to: node, at: endpoint, offer, pool)
             } catch {
-                failed(node, "\(error)", pool)
+                connectionFailed(node, "\(error)", pool)
             }
         }
     }
@@ -93,14 +93,14 @@ package final class DirectLinks: Sendable {
             .flatMap(\.closeFuture)
             .whenComplete { [self] result in
                 switch result {
-                case .success: failed(node, "the connection was closed or stalled", pool)
-                case .failure(let error): failed(node, "\(error)", pool)
+                case .success: connectionFailed(node, "the connection was closed or stalled", pool)
+                case .failure(let error): connectionFailed(node, "\(error)", pool)
                 }
             }
     }
 
-    private func failed(_ node: NodeID, _ reason: String, _ pool: WirePool) {
-        wait(for: node, pool)
+    private func connectionFailed(_ node: NodeID, _ reason: String, _ pool: WirePool) {
+        deferRetry(of: node, pool)
         guard !state.withLock({ $0.isShutDown }) else { return }
         pool.configuration.logger.info(
             "no direct connection to a storage node: reading over TLS",
@@ -109,8 +109,8 @@ package final class DirectLinks: Sendable {
 
     /// Records when a connection to the node may next be attempted. Does not block, and starts no
     /// timer: the first read after that time makes the attempt.
-    private func wait(for node: NodeID, _ pool: WirePool) {
+    private func deferRetry(of node: NodeID, _ pool: WirePool) {
         let until = pool.now + WireLimits.directRetryDelay
-        state.withLock { $0.links[node] = .waiting(until: until) }
+        state.withLock { $0.links[node] = .retryDeferred(until: until) }
     }
 }

@@ -33,7 +33,7 @@ package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
         var isConfirmed = false
         var isClosed = false
         /// Whether a stall check is scheduled.
-        var isWatched = false
+        var isCheckScheduled = false
     }
 
     /// Identifies this connection in the read requests that are sent over TLS.
@@ -69,13 +69,13 @@ package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
 
     /// Records that the server is sending this transfer, which is then *due*. The connection is
     /// closed if it stalls.
-    package func noteDue(_ number: UInt64) {
-        let startsWatch = state.withLock { state in
+    package func markDue(_ number: UInt64) {
+        let needsCheck = state.withLock { state in
             guard state.transfers[number] != nil else { return false }
             state.transfers[number]?.isDue = true
-            return !exchange(&state.isWatched, with: true)
+            return !exchange(&state.isCheckScheduled, with: true)
         }
-        if startsWatch { scheduleCheck() }
+        if needsCheck { scheduleCheck() }
     }
 
     /// Stops delivering a transfer's events. If it is due, it still counts for stall detection.
@@ -91,7 +91,7 @@ package final class DirectReceiver: ChannelInboundHandler, @unchecked Sendable {
             let oldest = state.withLock { state -> Int? in
                 let due = state.transfers.filter { $0.value.isDue }
                 for number in due.keys { state.transfers[number]?.age += 1 }
-                state.isWatched = !due.isEmpty
+                state.isCheckScheduled = !due.isEmpty
                 return due.values.map(\.age).max()
             }
             let isStalled = !exchange(&hasProgress, with: false)
