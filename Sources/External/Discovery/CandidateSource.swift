@@ -25,8 +25,8 @@ struct CandidateSource: Sendable {
     private var lastErrorKind: String?
     private var wasEmpty = false
 
-    init(name: String, price: DiscoveryCost) {
-        schedule = DiscoverySchedule(cost: price)
+    init(name: String, cost: DiscoveryCost) {
+        schedule = DiscoverySchedule(cost: cost)
         report = DiscoveryReport.Source(name: name)
     }
 

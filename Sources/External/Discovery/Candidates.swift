@@ -45,7 +45,7 @@ package final class Candidates: Sendable {
         self.randomFraction = randomFraction
         state = Mutex(
             State(
-                sources: plugins.map { CandidateSource(name: $0.name, price: $0.cost) },
+                sources: plugins.map { CandidateSource(name: $0.name, cost: $0.cost) },
                 saved: path.map(Self.read) ?? []))
     }
 

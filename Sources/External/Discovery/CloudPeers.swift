@@ -36,8 +36,8 @@ enum CloudPeers {
     private static func peer(
         _ instance: CloudInstance, port: Int, source: String
     ) -> Result<Peer, Reason> {
-        if case .gone(let word) = instance.state {
-            return .failure(Reason(text: "not running (\(word))"))
+        if case .gone(let state) = instance.state {
+            return .failure(Reason(text: "not running (\(state))"))
         }
         guard let text = instance.addresses.first else {
             return .failure(Reason(text: "no address yet"))

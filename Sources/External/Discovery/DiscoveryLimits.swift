@@ -15,14 +15,14 @@ package enum DiscoveryLimits {
     package static let callsPerMinuteMax = 10
     /// The pause between two rounds of such a source, per call, while its result has changed
     /// recently.
-    package static let joiningPause = Duration.seconds(6)
+    package static let unsettledPause = Duration.seconds(6)
     /// The same pause once its result has been unchanged for ``settlingTime``.
     package static let settledPause = Duration.seconds(60)
     package static let settlingTime = Duration.seconds(300)
     /// Random jitter lengthens a pause by up to this fraction.
     package static let jitter = 0.25
     /// The pause between two rounds of a source without a quota, such as DNS.
-    package static let freePause = Duration.seconds(1)
+    package static let packetsPause = Duration.seconds(1)
     /// The backoff after errors, used with full jitter.
     package static let backoff = Backoff(from: .seconds(1), to: .seconds(60))
     /// Consecutive errors that do not lengthen the backoff. A cluster can then form even if every
@@ -63,7 +63,8 @@ package enum DiscoveryLimits {
 
     /// Asserts the relations between the limits. A test runs it.
     package static func check() {
-        precondition(joiningPause * callsPerMinuteMax >= .seconds(60), "the pace keeps the budget")
+        precondition(
+            unsettledPause * callsPerMinuteMax >= .seconds(60), "the pace keeps the budget")
         precondition(backoff.initial <= backoff.maximum, "a back-off grows")
         precondition(
             dnsQueryTimeout * dnsServersMax < dnsLookupTimeout, "every server is asked once in time"

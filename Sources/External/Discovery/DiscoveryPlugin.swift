@@ -26,7 +26,7 @@ extension DiscoveryPlugin {
 package enum DiscoveryCost: Sendable, Equatable {
     /// Free: queried on every request.
     case free
-    /// Costs network traffic: queried at most once per ``DiscoveryLimits/freePause``.
+    /// Costs network traffic: queried at most once per ``DiscoveryLimits/packetsPause``.
     case packets
     /// Costs API calls from a quota that is shared with other clients.
     case apiQuota

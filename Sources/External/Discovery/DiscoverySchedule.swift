@@ -55,14 +55,14 @@ package struct DiscoverySchedule: Sendable, Equatable {
         let pause: Duration
         switch cost {
         case .free: pause = .zero
-        case .packets: pause = DiscoveryLimits.freePause
+        case .packets: pause = DiscoveryLimits.packetsPause
         case .apiQuota:
-            let quiet = now.milliseconds - (changedAt ?? now).milliseconds
-            let isSettled = quiet >= DiscoveryLimits.settlingTime.wholeMilliseconds
-            let base = isSettled ? DiscoveryLimits.settledPause : DiscoveryLimits.joiningPause
+            let unchangedMilliseconds = now.milliseconds - (changedAt ?? now).milliseconds
+            let isSettled = unchangedMilliseconds >= DiscoveryLimits.settlingTime.wholeMilliseconds
+            let base = isSettled ? DiscoveryLimits.settledPause : DiscoveryLimits.unsettledPause
             pause = base * lastCallCount * (1 + DiscoveryLimits.jitter * randomFraction)
         }
-        wait(pause, now)
+        scheduleNextRound(pause, now)
     }
 
     /// - Parameters:
@@ -78,7 +78,7 @@ package struct DiscoverySchedule: Sendable, Equatable {
         let retries = max(1, failureCount - DiscoveryLimits.quickTries)
         let pause = DiscoveryLimits.backoff.fullJitter(
             afterRetries: retries, randomFraction: randomFraction)
-        wait(max(pause, retryAfter ?? .zero), now)
+        scheduleNextRound(max(pause, retryAfter ?? .zero), now)
     }
 
     private mutating func charge(_ count: Int, _ now: MonotonicTime) {
@@ -89,7 +89,7 @@ package struct DiscoverySchedule: Sendable, Equatable {
 
     /// Schedules the next round after `pause`, or later if it would exceed the calls allowed per
     /// minute.
-    private mutating func wait(_ pause: Duration, _ now: MonotonicTime) {
+    private mutating func scheduleNextRound(_ pause: Duration, _ now: MonotonicTime) {
         var at = now.milliseconds + pause.wholeMilliseconds
         let priorCallsMax =
             DiscoveryLimits.callsPerMinuteMax

@@ -70,14 +70,14 @@ extension DNSAnswer {
         }
         // A negative answer is cached for the lesser of the SOA record's TTL and its MINIMUM field
         // (RFC 2308 section 5). Without an SOA record, the shortest TTL applies.
-        let start = reply.authorities.lazy.compactMap { record -> UInt32? in
+        let soaSeconds = reply.authorities.lazy.compactMap { record -> UInt32? in
             if case .authority(let minimum) = record.content {
                 min(minimum, record.ttl)
             } else {
                 nil
             }
         }.first
-        let seconds = start.map { Duration.seconds(Int64($0)) } ?? .zero
+        let seconds = soaSeconds.map { Duration.seconds(Int64($0)) } ?? .zero
         return .negative(exists: reply.code == 0, ttl: bounded(min(ttl, seconds)))
     }
 

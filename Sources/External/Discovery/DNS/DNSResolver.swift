@@ -8,7 +8,7 @@ import Synchronization
 /// The system's resolver is not used because it cannot be pointed at another server, blocks, and
 /// does not expose TTLs.
 package final class DNSResolver: Sendable {
-    private let fixed: ResolverSettings?
+    private let fixedSettings: ResolverSettings?
     private let transport: any DNSTransport
     private let clocks: any Clocks
     private let makeQueryID: @Sendable () -> UInt16
@@ -22,7 +22,7 @@ package final class DNSResolver: Sendable {
         settings: ResolverSettings?, transport: any DNSTransport, clocks: any Clocks,
         makeQueryID: @escaping @Sendable () -> UInt16 = { UInt16.random(in: 0...UInt16.max) }
     ) {
-        fixed = settings
+        fixedSettings = settings
         self.transport = transport
         self.clocks = clocks
         self.makeQueryID = makeQueryID
@@ -42,7 +42,7 @@ package final class DNSResolver: Sendable {
     package func find(
         _ name: String, _ type: DNSQuestion.RecordType
     ) async throws(DNSError) -> [DNSDatum] {
-        let settings = if let fixed { fixed } else { try ResolverSettings.system() }
+        let settings = if let fixedSettings { fixedSettings } else { try ResolverSettings.system() }
         let limit = DiscoveryLimits.dnsLookupTimeout.wholeMilliseconds
         let search = Search(
             settings: settings,
