@@ -98,7 +98,7 @@ import Testing
             #expect(!leader.isLowOnSpace(testRange))
 
             func adds(_ fill: (inout ProtoRangeCommand) -> Void) throws -> Bool {
-                leader.addsObjects(
+                leader.addsData(
                     try ProtoRangeCommand.with(fill).serializedData(), to: testRange)
             }
             #expect(try adds { $0.putObject.bucket = 1 })
@@ -108,9 +108,9 @@ import Testing
             #expect(try !adds { $0.completeUpload.bucket = 1 })
             #expect(try !adds { $0.abortUpload.bucket = 1 })
             let create = try ProtoSystemCommand.with { $0.createBucket = .init() }.serializedData()
-            #expect(leader.addsObjects(create, to: .system))
+            #expect(leader.addsData(create, to: .system))
             let delete = try ProtoSystemCommand.with { $0.deleteBucket.id = 1 }.serializedData()
-            #expect(!leader.addsObjects(delete, to: .system))
+            #expect(!leader.addsData(delete, to: .system))
         }
     }
 

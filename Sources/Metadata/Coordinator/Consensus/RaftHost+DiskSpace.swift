@@ -67,7 +67,7 @@ extension RaftHost {
 
     /// Whether a client's command adds lasting data. Completing an upload does not, because its
     /// parts are already stored. An undecodable command passes, and the state machine rejects it.
-    func addsObjects(_ command: Data, to range: RangeID) -> Bool {
+    func addsData(_ command: Data, to range: RangeID) -> Bool {
         if range == .system {
             let kind = (try? ProtoSystemCommand(serializedBytes: command))?.kind
             if case .createBucket? = kind { return true }

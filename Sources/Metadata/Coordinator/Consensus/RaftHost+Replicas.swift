@@ -85,11 +85,11 @@ extension RaftHost: ReplicaControl {
         }
         defer { SnapshotFile.remove(snapshot.path) }
         let files = QuarantineFiles(directory: directory, range: range, me: me)
-        let spareBytes = diskSpace.map { $0.freeBytes - $0.reservedBytes } ?? .max
+        let bytesAboveReserve = diskSpace.map { $0.freeBytes - $0.reservedBytes } ?? .max
         try await lane.onThread {
             let bytes = lane.store.byteCount
             // Keep the old file only if it is small and there is ample free space.
-            let isCheap = bytes <= min(RaftHostLimits.discardedBytesMax, spareBytes / 4)
+            let isCheap = bytes <= min(RaftHostLimits.discardedBytesMax, bytesAboveReserve / 4)
             // The marker outlasts the swap, so a crash in between restarts in quarantine.
             try files.writeMarker()
             try lane.replace(with: snapshot, keepingOldAt: isCheap ? files.discardedPath : nil)

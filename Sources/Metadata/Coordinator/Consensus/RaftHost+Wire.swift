@@ -90,7 +90,7 @@ extension RaftHost: RunningConsensus {
         if let refusal = refusal(of: range, seenIndex: request.seenIndex) { return done(refusal) }
         let deadline = call.deadline
         // While disks are low on space, a command that adds data needs reusable pages in the store.
-        guard isLowOnSpace(range), addsObjects(request.command, to: range) else {
+        guard isLowOnSpace(range), addsData(request.command, to: range) else {
             return propose(range, [UInt8](request.command), deadline: deadline, done: done)
         }
         let isQueued = readers.offer { [self] in
