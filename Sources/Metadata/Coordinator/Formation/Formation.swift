@@ -127,13 +127,13 @@ package actor Formation {
         guard let proposal = FormationProposal(request.proposal) else {
             throw WireFailure(.badRequest, "the proposal is incomplete")
         }
-        var isTaken = false
+        var isAccepted = false
         _ = try change { core in
             let (response, actions) = core.handleDecision(proposal)
-            isTaken = response
+            isAccepted = response
             return actions
         }
-        return .with { $0.isAccepted = isTaken }
+        return .with { $0.isAccepted = isAccepted }
     }
 
     func handleWithdrawal(_ request: ProtoWithdrawalRequest) throws -> ProtoWithdrawalReply {

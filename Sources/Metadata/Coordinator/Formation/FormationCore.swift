@@ -127,7 +127,7 @@ package struct FormationCore: Equatable, Sendable {
                 // A proposer that belongs to another cluster will never decide this one.
                 if peer.member.node == proposal.proposer { return release() }
             }
-            return withdrawn(proposal.id, by: peer.record.withdrawn, of: peer.member.node)
+            return releaseIfWithdrawn(proposal.id, in: peer.record.withdrawn, by: peer.member.node)
         case .proposing, .formed:
             return []
         }
@@ -210,7 +210,7 @@ package struct FormationCore: Equatable, Sendable {
 
     /// Handles the proposer's withdrawal of its proposal.
     package mutating func handleWithdrawal(of id: CommandID, by proposer: NodeID) -> [Action] {
-        withdrawn(id, by: [id], of: proposer)
+        releaseIfWithdrawn(id, in: [id], by: proposer)
     }
 
     // MARK: Steps
@@ -264,8 +264,8 @@ package struct FormationCore: Equatable, Sendable {
     }
 
     /// Releases this node from the proposal that it accepted, if its proposer has withdrawn it.
-    private mutating func withdrawn(
-        _ id: CommandID, by list: [CommandID], of proposer: NodeID
+    private mutating func releaseIfWithdrawn(
+        _ id: CommandID, in list: [CommandID], by proposer: NodeID
     ) -> [Action] {
         guard case .accepted(let proposal) = record.phase, proposal.id == id,
             proposal.proposer == proposer, list.contains(id)
