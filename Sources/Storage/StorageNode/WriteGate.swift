@@ -41,9 +41,9 @@ package final class WriteGate: Sendable {
         func isWriteLeaseExpired(_ now: MonotonicTime) -> Bool {
             let delay = UInt64(
                 clamping: min(map.repairDelayMilliseconds, RepairDelay.writeLeaseMillisecondsMax))
-            let trusted = delay * StorageNodeLimits.writeLeasePercent / 100
+            let lease = delay * StorageNodeLimits.writeLeasePercent / 100
             let since = min(lastHeartbeatAckAt, mapConfirmedAt).milliseconds
-            return delay > 0 && now.milliseconds >= since + trusted
+            return delay > 0 && now.milliseconds >= since + lease
         }
     }
 
