@@ -39,7 +39,7 @@ package enum DurableFile {
         do throws(DurableFileError) {
             try write(bytes, to: file, path: temporary)
             notifyObserver(.wrote(temporary))
-            if !Mutation.isOn(.smallFileUnsynced) {
+            if !Mutation.isOnForTest(.smallFileUnsynced) {
                 guard fsync(file) == 0 else { throw DurableFileError("fsync", temporary) }
                 notifyObserver(.synced(temporary))
             }
@@ -52,7 +52,7 @@ package enum DurableFile {
         notifyObserver(.renames(temporary, to: path))
         guard rename(temporary, path) == 0 else { throw DurableFileError("rename", path) }
         let slash = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
-        if Mutation.isOn(.smallFileUnsynced) { return }
+        if Mutation.isOnForTest(.smallFileUnsynced) { return }
         try syncDirectory(slash.isEmpty ? "/" : slash)
     }
 
@@ -74,7 +74,7 @@ package enum DurableFile {
     ///
     /// The file must not be open elsewhere: locks on it would be lost. Blocks: O(bytes).
     package static func rewriteAndSync(_ path: String) throws(DurableFileError) {
-        if Mutation.isOn(.walNotConfirmed) { return }
+        if Mutation.isOnForTest(.walNotConfirmed) { return }
         let file = open(path, O_RDWR | O_CLOEXEC)
         if file < 0, errno == ENOENT { return }
         guard file >= 0 else { throw DurableFileError("open", path) }

@@ -15,7 +15,7 @@
                 .flatMap(all.firstIndex) ?? -1)
         private static let passes = Atomic<Int>(0)
 
-        package static func isOn(_ mutation: Mutation) -> Bool {
+        package static func isOnForTest(_ mutation: Mutation) -> Bool {
             let number = active.load(ordering: .relaxed)
             guard number >= 0, all[number] == mutation else { return false }
             passes.add(1, ordering: .relaxed)

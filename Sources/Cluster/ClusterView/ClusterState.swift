@@ -156,7 +156,8 @@ package struct ClusterState: PartitionMap, Sendable {
     /// Partitions of which the node holds a copy, or will. Goes through all of them.
     package func partitionCount(of node: NodeID) -> Int {
         allPlaces.count {
-            $0.nodes.contains(node) && ($0.next.isEmpty || !Mutation.isOn(.drainIgnoresMoves))
+            $0.nodes.contains(node)
+                && ($0.next.isEmpty || !Mutation.isOnForTest(.drainIgnoresMoves))
                 || $0.next.contains(node)
         }
     }

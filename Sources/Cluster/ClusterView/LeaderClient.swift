@@ -195,7 +195,7 @@ package final class LeaderClient: Sendable {
                 }
             }
         }
-        let isUnknown = mayHaveRun && !Mutation.isOn(.unknownIsUnavailable)
+        let isUnknown = mayHaveRun && !Mutation.isOnForTest(.unknownIsUnavailable)
         throw isUnknown ? .uncertain(reason) : .unavailable(reason)
     }
 

@@ -153,14 +153,16 @@ extension RaftNode {
         _ request: RaftMessage.VoteRequest, from message: RaftMessage, now: UInt64
     ) -> Bool {
         // A candidate whose log is less up-to-date may lack a committed entry (Raft thesis §3.6.1).
-        guard request.last >= log.last || Mutation.isOn(.voteForShorterLog) else { return false }
+        guard request.last >= log.last || Mutation.isOnForTest(.voteForShorterLog) else {
+            return false
+        }
         if !request.isForced, hasRecentLeaderContact(now: now) { return false }
         if request.isPreVote, message.term > term {
             // A new term would discard the votes that are still being persisted.
             return !isVotePending && !(isElectionSlow && now < electionDeadline)
         }
         // One vote per term, first come, first served (Raft thesis §3.4).
-        if let votedFor = hardState.votedFor, !Mutation.isOn(.voteTwice) {
+        if let votedFor = hardState.votedFor, !Mutation.isOnForTest(.voteTwice) {
             return votedFor == message.from
         }
         // Refuse if this term already has a known leader.

@@ -42,7 +42,7 @@ extension RaftNode {
             return
         }
         let known = log.term(at: request.previous.index)
-        let isKnown = known != nil && Mutation.isOn(.acceptAnyPrevious)
+        let isKnown = known != nil && Mutation.isOnForTest(.acceptAnyPrevious)
         guard known == request.previous.term || isKnown else {
             sendAppendReply(
                 .rejected(previous: request.previous.index, hint: hint(for: request.previous)),
@@ -100,7 +100,7 @@ extension RaftNode {
         for entry in entries {
             if entry.index <= log.last.index {
                 if log.term(at: entry.index) == entry.term { continue }
-                if Mutation.isOn(.keepConflictingSuffix) { continue }
+                if Mutation.isOnForTest(.keepConflictingSuffix) { continue }
                 truncateLog(from: entry.index)
             }
             log.append(entry)

@@ -33,7 +33,7 @@ extension RaftNode {
         // Check-quorum (Raft thesis §6.2): a leader that has lost contact with a majority steps
         // down, so that it does not keep refusing to vote for a new one.
         if now >= quorumAckedAt(now: now) + timeoutMilliseconds,
-            !Mutation.isOn(.leaseWithoutResponses), !Mutation.isOn(.readWithoutRound)
+            !Mutation.isOnForTest(.leaseWithoutResponses), !Mutation.isOnForTest(.readWithoutRound)
         {
             becomeFollower(term: term, leader: nil, now: now)
             return
@@ -139,7 +139,8 @@ extension RaftNode {
                 // Beyond `match`, the follower may hold conflicting entries, which it must not
                 // commit.
                 let known =
-                    Mutation.isOn(.heartbeatCommitsUnmatched) ? commit : min(commit, peer.match)
+                    Mutation.isOnForTest(.heartbeatCommitsUnmatched)
+                    ? commit : min(commit, peer.match)
                 let heartbeat = RaftMessage.Heartbeat(
                     commit: known, leaderCommit: commit, stamp: stamp(now: now))
                 send(.heartbeat(heartbeat), to: peer.node)
@@ -332,11 +333,12 @@ extension RaftNode {
     /// Commits the highest entry that a majority has stored, and all before it, provided that it is
     /// of the leader's term (Raft thesis §3.6.2).
     mutating func advanceCommit(now: UInt64) {
-        let matches = progress.lazy.filter { $0.isVoter || Mutation.isOn(.countLearners) }
+        let matches = progress.lazy.filter { $0.isVoter || Mutation.isOnForTest(.countLearners) }
             .map(\.match)
         let reached =
-            (Mutation.isOn(.commitByOne) ? matches.max() : Quorum.majorityValue(matches)) ?? .zero
-        guard reached > commit, reached >= termStart || Mutation.isOn(.commitOlderTerm)
+            (Mutation.isOnForTest(.commitByOne) ? matches.max() : Quorum.majorityValue(matches))
+            ?? .zero
+        guard reached > commit, reached >= termStart || Mutation.isOnForTest(.commitOlderTerm)
         else { return }
         commit = reached
         for slot in pendingWrites.indices {

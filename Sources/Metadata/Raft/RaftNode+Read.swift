@@ -11,9 +11,9 @@ extension RaftNode {
         // All reads that arrived since the last round was sent share the next one.
         isRoundWanted = true
         // A leader's commit index may be stale until the first entry of its term commits.
-        let index = Mutation.isOn(.readBeforeOwnEntry) ? commit : max(commit, termStart)
+        let index = Mutation.isOnForTest(.readBeforeOwnEntry) ? commit : max(commit, termStart)
         pendingReads.append(PendingRead(token: token, index: index, round: round + 1))
-        if membership.voters == [id] || Mutation.isOn(.readWithoutRound) { concludeReads() }
+        if membership.voters == [id] || Mutation.isOnForTest(.readWithoutRound) { concludeReads() }
     }
 
     /// Releases the reads whose round a majority has acknowledged and whose index is committed.
@@ -25,7 +25,7 @@ extension RaftNode {
                 progress.lazy.filter(\.isVoter).map { $0.node == id ? .max : $0.ackedRound })
             ?? 0
         while let read = pendingReads.first,
-            read.round <= confirmed || Mutation.isOn(.readWithoutRound), read.index <= commit
+            read.round <= confirmed || Mutation.isOnForTest(.readWithoutRound), read.index <= commit
         {
             outbox.readStates.append(RaftReady.ReadState(token: read.token, index: read.index))
             pendingReads.removeFirst()
@@ -46,7 +46,7 @@ extension RaftNode {
         guard role == .leader, commit >= termStart, !isLeaseForfeited else { return nil }
         let id = id
         let now = now.milliseconds
-        let isLax = Mutation.isOn(.leaseWithoutResponses)
+        let isLax = Mutation.isOnForTest(.leaseWithoutResponses)
         let acked = Quorum.majorityValue(
             progress.lazy.filter(\.isVoter).map { $0.node == id || isLax ? now : $0.ackedAt ?? 0 })
         guard let acked, now < acked + configuration.leaseMilliseconds else { return nil }

@@ -38,7 +38,7 @@ extension RaftNode {
     private mutating func handOutWrites(in ready: inout RaftReady, now: UInt64) {
         if hardState != hardStateWritten {
             ready.hardState = hardState
-            if Mutation.isOn(.forgetVote) { ready.hardState?.votedFor = nil }
+            if Mutation.isOnForTest(.forgetVote) { ready.hardState?.votedFor = nil }
             hardStateWritten = hardState
         }
         if written < log.last.index {
@@ -75,7 +75,9 @@ extension RaftNode {
             from: handedOut.next, through: min(commit, durable),
             bytesMax: configuration.commitBatchBytesMax - handedOutBytes)
         ready.committed = entries
-        if Mutation.isOn(.skipFirstAfterStart), handedOut == log.start.index, handedOut > .zero {
+        if Mutation.isOnForTest(.skipFirstAfterStart), handedOut == log.start.index,
+            handedOut > .zero
+        {
             ready.committed[0].payload = .empty
         }
         handedOut = handedOut + entries.count

@@ -49,7 +49,7 @@ struct LogRecovery {
                 try reader.record(at: offset, salt: salt)
             }
             guard let record else { break }
-            if isLast, Mutation.isOn(.loseLastLogRecord) {
+            if isLast, Mutation.isOnForTest(.loseLastLogRecord) {
                 let behind = try attempt { () throws(DiskError) in
                     try reader.record(at: offset + record.bytes.count, salt: salt)
                 }

@@ -164,7 +164,7 @@ struct LogState {
     private mutating func syncCurrent() throws(RaftLogError) {
         guard !segments.isEmpty, durable < current.end else { return }
         do { try current.file.sync() } catch {
-            if !Mutation.isOn(.failedSyncPassed) { throw poison(error) }
+            if !Mutation.isOnForTest(.failedSyncPassed) { throw poison(error) }
         }
         durable = current.end
         metrics.syncCount += 1
@@ -176,7 +176,7 @@ struct LogState {
     /// closed (truncated to its last record) only once the new one is durable. So only the last
     /// segment can ever be torn.
     private mutating func beginSegment() throws(RaftLogError) {
-        if !Mutation.isOn(.rollUnsynced) { try syncCurrent() }
+        if !Mutation.isOnForTest(.rollUnsynced) { try syncCurrent() }
         let number = (segments.last?.number ?? 0) + 1
         let salt: UInt64 = random.next()
         let name = Segment.name(number)

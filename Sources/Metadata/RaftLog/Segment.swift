@@ -14,7 +14,7 @@ struct Segment {
     /// failed sync in an earlier process, the page cache may still serve those bytes but treat them
     /// as clean, so that no later sync would write them.
     func rewrite(from start: Int) throws(DiskError) {
-        if Mutation.isOn(.logNotConfirmed) { return }
+        if Mutation.isOnForTest(.logNotConfirmed) { return }
         for offset in stride(from: start, to: end, by: RaftLogLimits.scanBytes) {
             let bytes = try file.read(offset..<min(offset + RaftLogLimits.scanBytes, end))
             do { try file.write(bytes, at: offset) } catch {

@@ -55,6 +55,6 @@ struct BlockStream: ~Copyable {
         guard end == plainBytes + BlockCipher.tagBytes else { return nil }
         let received = tag
         let isAuthentic = withUnsafeBytes(of: received) { cipher?.endDecryption(tag: $0) }
-        return isAuthentic ?? true || Mutation.isOn(.serveUnchecked)
+        return isAuthentic ?? true || Mutation.isOnForTest(.serveUnchecked)
     }
 }

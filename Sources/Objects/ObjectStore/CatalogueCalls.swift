@@ -32,7 +32,7 @@ extension ObjectService {
         var command = ProtoRangeCommand()
         command.id = random.identifier(CommandID.self).data
         command.timeMs = clocks.wall.milliseconds
-        if Mutation.isOn(.reuseCommandID) {
+        if Mutation.isOnForTest(.reuseCommandID) {
             command.id = Data(count: 16)
             command.timeMs = command.timeMs / 1_000 * 1_000
         }
@@ -41,9 +41,9 @@ extension ObjectService {
         let result: ProtoRangeResult
         do {
             result = try await catalogue.propose(command, bucket: bucket, deadline: deadline)
-        } catch .uncertain where Mutation.isOn(.unknownIsDone) {
+        } catch .uncertain where Mutation.isOnForTest(.unknownIsDone) {
             return ProtoRangeResult()
-        } catch .uncertain where Mutation.isOn(.retryWithNewID) {
+        } catch .uncertain where Mutation.isOnForTest(.retryWithNewID) {
             return try await commit(kind, bucket: bucket, conditions: conditions)
         } catch {
             throw ObjectStoreError(error)

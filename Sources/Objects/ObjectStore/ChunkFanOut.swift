@@ -209,7 +209,7 @@ final class ChunkFanOut: Sendable {
                         slowNodes.noteLate(node, now: now)
                     }
                     return handle(.acked(node), &state, now)
-                case .refused where Mutation.isOn(.refusalCountsAsCopy):
+                case .refused where Mutation.isOnForTest(.refusalCountsAsCopy):
                     return handle(.acked(node), &state, now)
                 case .refused(let status):
                     if status == .full { state.fullNodes.append(node) }

@@ -79,7 +79,7 @@ struct CopySearch {
         // If no replica node has responded, there is no reason to think that the copies are
         // elsewhere.
         let mayBeElsewhere = !lacking.isEmpty || snapshot.wasRestored
-        if isDeleted || !mayBeElsewhere || Mutation.isOn(.onlyReplicasAsked) { return nil }
+        if isDeleted || !mayBeElsewhere || Mutation.isOnForTest(.onlyReplicasAsked) { return nil }
         if untried == nil {
             let others = snapshot.health.filter { node, health in
                 !health.hasLeft && !failures.contains { $0.node == node }

@@ -119,7 +119,7 @@ extension ObjectService {
     package func deleteBucket(_ bucket: some BucketReferring) async throws(ObjectStoreError) {
         let name = bucket.bucketReference
         let bucket =
-            try await Mutation.isOn(.deletesRememberedBucket) ? resolve(name) : lookUp(name)
+            try await Mutation.isOnForTest(.deletesRememberedBucket) ? resolve(name) : lookUp(name)
         try await fence(bucket)
         if bucket.migration == .ended {
             // An interrupted migration has left its record of the keys that clients changed here.

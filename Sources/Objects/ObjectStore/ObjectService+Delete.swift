@@ -111,7 +111,7 @@ extension ObjectService {
         command.targets = targets
         command.owner = owner ?? ""
         let result = try await commit(.deleteVersions(command), bucket: bucket.id)
-        if Mutation.isOn(.unknownIsDone), result.outcomes.isEmpty {
+        if Mutation.isOnForTest(.unknownIsDone), result.outcomes.isEmpty {
             return targets.map { _ in .success(DeleteResult()) }
         }
         guard result.outcomes.count == targets.count else {

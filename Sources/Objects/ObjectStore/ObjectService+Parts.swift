@@ -160,7 +160,7 @@ extension ObjectService {
         try Self.check(request.number)
         let (source, body) = try await openSource(
             request.source, request.sourceConditions,
-            range: Mutation.isOn(.partCopyTakesAll) ? nil : request.sourceRange,
+            range: Mutation.isOnForTest(.partCopyTakesAll) ? nil : request.sourceRange,
             keys: RequestKeys(customer: request.sourceKey, kms: request.kmsKeys),
             request.authorizeSource)
         defer { withExtendedLifetime(body) {} }

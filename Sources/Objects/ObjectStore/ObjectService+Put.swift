@@ -103,7 +103,7 @@ extension ObjectService {
         } catch .uncertain(let why) {
             // The command may have been applied or may still be, so the chunks must stay. If it
             // never is, the sweep (a background job) deletes them as unreferenced.
-            if Mutation.isOn(.unknownIsDiscarded) { writer.discard(stored) }
+            if Mutation.isOnForTest(.unknownIsDiscarded) { writer.discard(stored) }
             throw .uncertain(why)
         } catch .noSuchBucket {
             writer.discard(stored)

@@ -105,7 +105,7 @@ struct PartitionChoice: Hashable, Sendable {
             // While the replication factor is being raised, a partition's quorum follows its own
             // number of copies (decision 47).
             let factor = max(snapshot.replicationFactor, partition.nodes.count)
-            let isAtRest = partition.next.isEmpty || Mutation.isOn(.writeDuringMove)
+            let isAtRest = partition.next.isEmpty || Mutation.isOnForTest(.writeDuringMove)
             guard isAtRest, partition.nodes.count > 0 else { return nil }
             let replicas = partition.nodes
             let absent = replicas.filter { node in

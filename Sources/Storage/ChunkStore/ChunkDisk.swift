@@ -89,7 +89,7 @@ extension ChunkFile {
     /// process's sync has failed, the kernel marks its pages clean: they read as if they were on
     /// disk, but no later sync writes them.
     func writeAgain(_ range: Range<Int>) throws(DiskError) {
-        if Mutation.isOn(.chunksNotConfirmed) { return }
+        if Mutation.isOnForTest(.chunksNotConfirmed) { return }
         let step = ChunkStoreLimits.writeWindowBytes
         for start in stride(from: range.lowerBound, to: range.upperBound, by: step) {
             do throws(DiskError) {

@@ -153,7 +153,7 @@ extension ChunkStore {
     }
 
     private func sync(_ segments: Set<UInt32>) throws(ChunkStoreError) {
-        if Mutation.isOn(.ackBeforeChunkSync) { return }
+        if Mutation.isOnForTest(.ackBeforeChunkSync) { return }
         for segment in segments {
             do {
                 try files.file(segment).sync()

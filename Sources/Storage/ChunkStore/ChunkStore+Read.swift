@@ -108,7 +108,9 @@ package struct ChunkReader: Sendable {
 
     private func verify(_ blocks: Range<Int>, _ bytes: UnsafeRawBufferPointer) -> Bool {
         if skipsChecksums { return true }
-        if Mutation.isOn(.readUnverified) || Mutation.isOn(.serveUnchecked) { return true }
+        if Mutation.isOnForTest(.readUnverified) || Mutation.isOnForTest(.serveUnchecked) {
+            return true
+        }
         var offset = 0
         for block in blocks {
             let count = min(Limits.encryptedBlockBytes, bytes.count - offset)

@@ -39,7 +39,7 @@ struct SegmentScan {
                     end = size
                     unreadableFrom = unreadableFrom ?? offset
                 }
-                if Mutation.isOn(.scanStopsAtHole) { break }
+                if Mutation.isOnForTest(.scanStopsAtHole) { break }
                 guard let next = try nextDataPage(after: offset) else { break }
                 offset = next
                 continue

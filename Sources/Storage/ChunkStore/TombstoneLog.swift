@@ -72,7 +72,7 @@ struct TombstoneLog {
         var writer = RecordWriter(capacity: bytes)
         for record in records { record.append(to: &writer) }
         try file.write(writer.bytes, at: end.offset)
-        if !Mutation.isOn(.tombstoneUnsynced) { try file.sync() }
+        if !Mutation.isOnForTest(.tombstoneUnsynced) { try file.sync() }
         if let damage = try damage(of: file, number: end.file) { throw .failed(damage) }
         end.offset += bytes
         let times = records.map(\.milliseconds) + [files[files.count - 1].newest ?? 0]

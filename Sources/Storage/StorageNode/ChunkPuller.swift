@@ -185,7 +185,7 @@ package struct ChunkPuller: Sendable {
         // Cancelled while waiting for the slot. The caller ignores the outcome.
         if Task.isCancelled { return .failed }
         var replacing = false
-        let isTrusted = isKnownGood || Mutation.isOn(.repairTrustsHeader)
+        let isTrusted = isKnownGood || Mutation.isOnForTest(.repairTrustsHeader)
         switch await checkLocalCopy(chunk, kind, verifying: !isTrusted) {
         case .good: return .present
         case .deleted: return .settled

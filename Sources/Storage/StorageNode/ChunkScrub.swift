@@ -124,7 +124,7 @@ struct ChunkScrub: Sendable {
                 try store.open(chunk)
             }
             bytes = reader.bytes
-            if !Mutation.isOn(.scrubTrustsHeader) { try await verify(reader) }
+            if !Mutation.isOnForTest(.scrubTrustsHeader) { try await verify(reader) }
         } catch ChunkStoreError.corrupt {
             replacement = await corrupt.replace(chunk)
         } catch ChunkStoreError.notFound {

@@ -210,7 +210,7 @@ struct ChunkSweep: Sendable {
         try checkCatalogue(since: start)
         let ranges = start.ranges.map(\.range)
         var candidates = chunks
-        let asked = Mutation.isOn(.sweepAsksOneRange) ? ranges.prefix(1) : ranges[...]
+        let asked = Mutation.isOnForTest(.sweepAsksOneRange) ? ranges.prefix(1) : ranges[...]
         for range in asked where !candidates.isEmpty {
             let response = try await sweepClient.findUnreferenced(candidates, in: range).chunks
             // Intersect, so that a faulty response cannot add chunks that were not asked about.

@@ -89,7 +89,7 @@ struct CorruptChunks: Sendable {
         // A move verifies the partition's copies anyway, and may take the partition off this node.
         guard !place.nodes.isEmpty, place.next.isEmpty else { return .postponed }
         guard place.nodes.contains(me) else { return .replaced }
-        let sourcesMax = Mutation.isOn(.corruptAsksFirstReplica) ? 1 : place.nodes.count
+        let sourcesMax = Mutation.isOnForTest(.corruptAsksFirstReplica) ? 1 : place.nodes.count
         let sources = place.nodes.prefix(sourcesMax).filter { $0 != me }
         switch await puller.repair([chunk: sources])[chunk] {
         case .settled, .present: return .replaced

@@ -67,7 +67,8 @@ struct StrayChunks: Sendable {
     private func isStray(_ partition: PartitionID, in map: ClusterState) -> Bool {
         let place = map[partition]
         let isHeld =
-            Mutation.isOn(.strayDropsHeld) ? place.nodes.first == me : place.nodes.contains(me)
+            Mutation.isOnForTest(.strayDropsHeld)
+            ? place.nodes.first == me : place.nodes.contains(me)
         return !place.nodes.isEmpty && !isHeld && place.next.isEmpty
     }
 

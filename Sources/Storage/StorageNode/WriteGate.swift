@@ -88,9 +88,9 @@ package final class WriteGate: Sendable {
             if state.isStopping { return .stopping }
             if state.isWriteLeaseExpired(now) { return .refused }
             let place = state.map[partition]
-            let isAtRest = place.next.isEmpty || Mutation.isOn(.writeDuringMove)
+            let isAtRest = place.next.isEmpty || Mutation.isOnForTest(.writeDuringMove)
             let isMine = place.nodes.contains(me) && (slot == nil || slot == place.slot(of: me))
-            guard isAtRest && isMine || Mutation.isOn(.skipEpochCheck) else {
+            guard isAtRest && isMine || Mutation.isOnForTest(.skipEpochCheck) else {
                 return writerEpoch > state.map.epoch ? .behind : .refused
             }
             // A fragment needs a writer that knows the partition's last change. Otherwise another

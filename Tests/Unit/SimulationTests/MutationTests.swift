@@ -35,7 +35,7 @@ import Testing
         }
 
         @Test func `no mutation is on by default`() {
-            #expect(Mutation.allCases.allSatisfy { !Mutation.isOn($0) })
+            #expect(Mutation.allCases.allSatisfy { !Mutation.isOnForTest($0) })
         }
 
         @Test func `each mutation has a known detector`() {

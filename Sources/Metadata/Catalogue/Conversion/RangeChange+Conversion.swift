@@ -14,7 +14,7 @@ extension RangeChange {
         var chunk = stored.chunked.chunks[position]
         // A refusal would make the proposer discard a chunk that is referenced.
         if chunk.id == command.newChunk { return .done }
-        guard chunk.id == command.oldChunk || Mutation.isOn(.conversionUnconditional) else {
+        guard chunk.id == command.oldChunk || Mutation.isOnForTest(.conversionUnconditional) else {
             return RangeResult(.preconditionFailed, "the chunk was replaced")
         }
         chunk.id = command.newChunk

@@ -70,8 +70,8 @@ extension BucketChange {
         if head.modifiedMs == 0 { head.modifiedMs = range.time }
         try log(kind, key: write.key, head: &head, tags: tags)
         try supersede(write.current, replacing: write.replaced)
-        if Mutation.isOn(.overwriteLeaksChunks) { garbage = [] }
-        if Mutation.isOn(.overwriteQueuesNewChunks), write.replaced != nil {
+        if Mutation.isOnForTest(.overwriteLeaksChunks) { garbage = [] }
+        if Mutation.isOnForTest(.overwriteQueuesNewChunks), write.replaced != nil {
             garbage = body.chunked.chunks.flatMap { Array($0.id) }
         }
         let stored = encode(head)
@@ -100,7 +100,7 @@ extension BucketChange {
     static func refusal(
         _ precondition: ProtoPrecondition, _ old: StoredVersion?, missing: ProtoCatalogueFailure
     ) -> RangeResult? {
-        if precondition.ifNoneMatchAny, old != nil, !Mutation.isOn(.skipIfNoneMatch) {
+        if precondition.ifNoneMatchAny, old != nil, !Mutation.isOnForTest(.skipIfNoneMatch) {
             return RangeResult(.preconditionFailed)
         }
         if precondition.ifMatch.isEmpty { return nil }
@@ -109,7 +109,7 @@ extension BucketChange {
     }
 
     static func matches(_ version: StoredVersion, etag: String) -> Bool {
-        etag == "*" || etag == version.etag || Mutation.isOn(.skipIfMatch)
+        etag == "*" || etag == version.etag || Mutation.isOnForTest(.skipIfMatch)
     }
 }
 

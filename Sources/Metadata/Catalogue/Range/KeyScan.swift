@@ -69,7 +69,7 @@ struct KeyScan {
         if let end = commonPrefixEnd(of: after) {
             return ByteOrder.end(ofPrefix: Array(after[..<end]))
         }
-        if Mutation.isOn(.listSkipsAtBorder) {
+        if Mutation.isOnForTest(.listSkipsAtBorder) {
             return ByteOrder.end(ofPrefix: after).map { $0 + [0] }
         }
         return after + [0]

@@ -8,7 +8,9 @@ struct CommandClocks {
     /// 0 if the leader added none.
     let leader: Int64
 
-    var earlier: Int64 { Mutation.isOn(.retentionByOneClock) ? proposer : min(proposer, leader) }
+    var earlier: Int64 {
+        Mutation.isOnForTest(.retentionByOneClock) ? proposer : min(proposer, leader)
+    }
     var later: Int64 { max(proposer, leader) }
     var leaderIfKnown: Int64 { leader > 0 ? leader : proposer }
     var isProposerFarAhead: Bool {

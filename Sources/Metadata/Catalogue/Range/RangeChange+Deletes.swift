@@ -136,7 +136,7 @@ extension BucketChange {
         if isMigrating { return ProtoDeleteOutcome(.versionChanged) }
         let isCurrent = expiry.action == .current
         guard let found = try find(expiry.key, version: isCurrent ? nil : expiry.expected.version),
-            try stillQualifies(found, expiry) || Mutation.isOn(.expiryUnconditional)
+            try stillQualifies(found, expiry) || Mutation.isOnForTest(.expiryUnconditional)
         else { return ProtoDeleteOutcome(.versionChanged) }
         if try awaitsReplication(found) { return ProtoDeleteOutcome(.versionChanged) }
         if isCurrent { return try delete(expiry.key, current: found, isExpiry: true) }

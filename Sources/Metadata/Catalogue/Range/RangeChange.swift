@@ -24,7 +24,7 @@ struct RangeChange {
     // MARK: Objects
 
     func put(_ command: ProtoPutObject) throws(SQLiteError) -> RangeResult {
-        if try isFenced(command.bucket), !Mutation.isOn(.putIgnoresFence) {
+        if try isFenced(command.bucket), !Mutation.isOnForTest(.putIgnoresFence) {
             return RangeResult(.noSuchBucket)
         }
         if let failure = sweepFenceRefusal(command.body) { return failure }

@@ -38,7 +38,7 @@ struct RangeMachine: StoreMachine {
             return RangeResult(.invalidCommand, violation).bytes
         }
         switch try CommandLedger.find(time: command.timeMs, id: command.id, in: writer) {
-        case .applied where Mutation.isOn(.applyTwice):
+        case .applied where Mutation.isOnForTest(.applyTwice):
             return try perform(kind, command, in: writer).bytes
         case .applied(let result):
             return try RangeResult.repeated(

@@ -44,7 +44,7 @@ extension StoreFile {
     /// `apply` and copies the few pages written meanwhile; without it, the log would never be
     /// reset.
     func checkpoint() throws(CatalogueError) -> UInt64 {
-        if Mutation.isOn(.checkpointWithoutCopy) {
+        if Mutation.isOnForTest(.checkpointWithoutCopy) {
             return try finishCheckpoint(index: appliedIndex, isComplete: true)
         }
         return try checkpointer.withLock { (connection) throws(CatalogueError) -> UInt64 in

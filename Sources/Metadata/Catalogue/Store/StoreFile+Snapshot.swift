@@ -83,7 +83,7 @@ extension StoreFile {
         try copy.execute("PRAGMA journal_mode = DELETE")
         // With checksums, copying has verified every page.
         if isChecked, !source.hasChecksums { try CatalogueSnapshot.check(at: target) }
-        if Mutation.isOn(.snapshotOmitsBodies) { try? copy.execute("DELETE FROM bodies") }
+        if Mutation.isOnForTest(.snapshotOmitsBodies) { try? copy.execute("DELETE FROM bodies") }
         if isChecked {
             _ = try FileSync.syncFile(target)
             try FileSync.syncDirectory(of: target)

@@ -56,7 +56,7 @@ final class StoreWriter: @unchecked Sendable {
     init(connection: SQLiteConnection) throws(SQLiteError) {
         self.connection = connection
         registers = try Registers(from: connection)
-        if Mutation.isOn(.versionNotKept), registers[.featureVersion] != 0 {
+        if Mutation.isOnForTest(.versionNotKept), registers[.featureVersion] != 0 {
             registers[.featureVersion] = 0
         }
     }

@@ -319,7 +319,7 @@ final class ApplyLane: Sendable {
         state.withLock { $0.position = last.index.rawValue }
         precondition(results.count == items.count, "one result for each entry")
         inbox.post(.applied(range, .applied(last)))
-        let responses = Mutation.isOn(.swapResults) ? results.reversed() : results
+        let responses = Mutation.isOnForTest(.swapResults) ? results.reversed() : results
         for (item, result) in zip(items, responses) { item.done?(.done(result)) }
         changeWaiters.advance(to: store.changeRevision)
         observer.applied(range, index: last.index.rawValue)

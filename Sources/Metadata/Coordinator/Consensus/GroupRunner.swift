@@ -146,7 +146,7 @@ final class GroupRunner {
             let pending = pending.removeValue(forKey: entry.index)
             // Another term means that a later leader replaced the proposal, which will never
             // commit.
-            let isOurs = pending?.term == entry.term || Mutation.isOn(.ackByIndex)
+            let isOurs = pending?.term == entry.term || Mutation.isOnForTest(.ackByIndex)
             if let pending, !isOurs { pending.done(.notLeader(node.leader)) }
             guard let pending, isOurs else { return ApplyLane.Item(entry: entry, done: nil) }
             let micros = (NIODeadline.now() - pending.begun).nanoseconds / 1_000
@@ -265,7 +265,7 @@ final class GroupRunner {
         guard !pending.isEmpty else { return }
         let (isLeader, term) = withNode { ($0.isLeader, $0.term) }
         guard !isLeader || pending.contains(where: { $0.value.term != term }),
-            !Mutation.isOn(.ackByIndex)
+            !Mutation.isOnForTest(.ackByIndex)
         else { return }
         for (index, proposal) in pending where !isLeader || proposal.term != term {
             pending[index] = nil

@@ -172,7 +172,7 @@ final class LogLane: Sendable {
         let begun = NIODeadline.now()
         // Sync even if the disk is full: segments are deleted only once their truncation is
         // durable, and the retry needs their space.
-        let isSkipped = Mutation.isOn(.ackBeforeLogSync) && !writes.isEmpty && rest.isEmpty
+        let isSkipped = Mutation.isOnForTest(.ackBeforeLogSync) && !writes.isEmpty && rest.isEmpty
         if !isSkipped { try log.sync() }
         report.syncMicroseconds = UInt64((NIODeadline.now() - begun).nanoseconds / 1_000)
         var waiting = zip(rest, report.acknowledgements.suffix(rest.count)).map(Request.write)

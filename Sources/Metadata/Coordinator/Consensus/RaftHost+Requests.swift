@@ -57,7 +57,7 @@ extension RaftHost: Consensus {
         done: @escaping ConsensusCompletion
     ) {
         guard let handle = handles[range] else { return done(.noSuchRange) }
-        if handle.fence.isOpen({ clocks.monotonic }) || Mutation.isOn(.readFromFollower) {
+        if handle.fence.isOpen({ clocks.monotonic }) || Mutation.isOnForTest(.readFromFollower) {
             counters.readUsedLease()
             return readers.execute(query, from: handle, deadline: deadline, done: done)
         }

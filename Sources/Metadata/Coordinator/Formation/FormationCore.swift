@@ -90,7 +90,7 @@ package struct FormationCore: Equatable, Sendable {
             acceptedBy = [me.node]
             deadline = now + Self.proposalMilliseconds
         }
-        if Mutation.isOn(.formWithoutAll) { deadline = now + 10_000 }
+        if Mutation.isOnForTest(.formWithoutAll) { deadline = now + 10_000 }
     }
 
     /// The coordinators that this node reaches. Probe responses include them, so that a proposer
@@ -175,7 +175,7 @@ package struct FormationCore: Equatable, Sendable {
             else { return (false, []) }
             record.phase = .accepted(proposal)
             return (true, [.persist(record)])
-        case .accepted where Mutation.isOn(.acceptSecondProposal):
+        case .accepted where Mutation.isOnForTest(.acceptSecondProposal):
             record.phase = .accepted(proposal)
             return (true, [.persist(record)])
         case .accepted(let held), .formed(let held): return (held.id == proposal.id, [])
@@ -223,7 +223,7 @@ package struct FormationCore: Equatable, Sendable {
         guard blank.count == peers.count else { return [] }
         let founders = blank.filter { !$0.joinsOnly }
         let candidates = (founders.map(\.member) + [me]).sorted { $0.node < $1.node }
-        guard candidates.count >= policy.neededCount || Mutation.isOn(.formWithoutAll)
+        guard candidates.count >= policy.neededCount || Mutation.isOnForTest(.formWithoutAll)
         else { return [] }
         let members = Array(candidates.prefix(policy.expectedCount))
         guard members[0].node == me.node, areMutuallyReachable(members),

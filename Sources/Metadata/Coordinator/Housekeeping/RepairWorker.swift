@@ -243,7 +243,7 @@ struct RepairWorker: Sendable {
             }
             outcome.completed = good
         } catch {
-            if Mutation.isOn(.repairForgetsFailure) { outcome.completed = jobs }
+            if Mutation.isOnForTest(.repairForgetsFailure) { outcome.completed = jobs }
             logger.debug(
                 "repair of a missing copy failed; retrying",
                 metadata: [

@@ -160,7 +160,7 @@ package struct Liveness: Equatable, Sendable {
     package func unresponsive(for milliseconds: UInt64, now: UInt64) -> [NodeID] {
         entries.filter {
             now - min(now, $0.value.lastHeartbeatAt) >= milliseconds
-                && !($0.value.state == .stopped && Mutation.isOn(.stoppedNeverLost))
+                && !($0.value.state == .stopped && Mutation.isOnForTest(.stoppedNeverLost))
         }.map(\.key).sorted()
     }
 

@@ -414,7 +414,9 @@ actor NodeController {
     private func markLost(now: UInt64) async {
         let state = mirror.state
         repairDelay.observe(state, now: clocks.monotonic.milliseconds)
-        guard state.repairDelayMilliseconds > 0, !Mutation.isOn(.neverMarkLost) else { return }
+        guard state.repairDelayMilliseconds > 0, !Mutation.isOnForTest(.neverMarkLost) else {
+            return
+        }
         for node in liveness.unresponsive(for: UInt64(state.repairDelayMilliseconds), now: now) {
             guard let known = state.nodes[node],
                 known.membership == .member || known.membership == .draining,

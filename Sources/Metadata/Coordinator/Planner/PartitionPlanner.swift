@@ -212,7 +212,7 @@ package struct PartitionPlanner: Sendable {
             let epoch = state.epoch(of: partition)
             return place.receivers(among: live).allSatisfy {
                 let pullID = PullID(partition: partition, destination: $0, epoch: epoch)
-                return Mutation.isOn(.commitUnpulledMove)
+                return Mutation.isOnForTest(.commitUnpulledMove)
                     || live.contains($0) && done.contains(pullID)
             }
         }

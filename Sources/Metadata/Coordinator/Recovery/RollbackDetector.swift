@@ -101,7 +101,7 @@ actor RollbackDetector {
         // The caller has seen more than this replica has. A follower may just be lagging, but a
         // range's leader has every committed entry, so there it means a rollback.
         if seen.timeline > changes.timeline || !survey.lacking.isEmpty,
-            !Mutation.isOn(.rollbackUndetected)
+            !Mutation.isOnForTest(.rollbackUndetected)
         {
             suspectMark = suspectMark.map { RollbackPlan.merged($0, seen) } ?? seen
             if seen.timeline > changes.timeline

@@ -33,7 +33,7 @@ struct UpgradePlan {
     /// The newest version that all counted nodes support.
     var supported: Int {
         let all = versions.values
-        return (Mutation.isOn(.versionRaisedEarly) ? all.max() : all.min()) ?? 1
+        return (Mutation.isOnForTest(.versionRaisedEarly) ? all.max() : all.min()) ?? 1
     }
 
     /// The newest version that any of them supports.

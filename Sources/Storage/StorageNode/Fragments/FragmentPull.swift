@@ -69,7 +69,7 @@ struct FragmentPull: Sendable {
         case .refused(let status, let detail): return .refused(status, detail)
         case .absent: outcome = await fetch(replacing: false)
         case .corrupt: outcome = await fetch(replacing: true)
-        case .good(let held?) where held != survey.slot && !Mutation.isOn(.anySlotConfirms):
+        case .good(let held?) where held != survey.slot && !Mutation.isOnForTest(.anySlotConfirms):
             outcome = await exchange(held)
         case .good:
             if isMove { await probe(includingDown: false) }
@@ -184,7 +184,7 @@ struct FragmentPull: Sendable {
         defer { puller.slots.fragmentExchanges.end(chunk) }
         survey.holdings[me] = .slot(held)
         let confirmed =
-            Mutation.isOn(.slotReplacedUnverified)
+            Mutation.isOnForTest(.slotReplacedUnverified)
             ? .slot(held) : await readBack(on: survey.owners[held])
         if confirmed == .tombstone { return .settled }
         if confirmed == .slot(held) { return await fetch(replacing: true) }
