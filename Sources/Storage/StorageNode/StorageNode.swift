@@ -221,18 +221,18 @@ package final class StorageNode: Service {
 
     /// Why it is not yet safe to terminate this departing node; `nil` if it is safe.
     package var departureBlocker: String? {
-        guard let standing = heartbeats.withLock({ $0 })?.lastStatus,
-            standing.wasDrainRequested
+        guard let status = heartbeats.withLock({ $0 })?.lastStatus,
+            status.wasDrainRequested
         else { return "no contact with the cluster leader" }
-        if standing.partitions == 0 {
+        if status.partitions == 0 {
             // Until the drain has begun, the cluster may still assign partitions to this node.
-            let mayGetSome = standing.membership == .member || standing.membership == .lost
+            let mayGetSome = status.membership == .member || status.membership == .lost
             return mayGetSome ? "the cluster has not started draining it yet" : nil
         }
-        return "it holds \(standing.partitions) partitions"
-            + (standing.membership == .draining
+        return "it holds \(status.partitions) partitions"
+            + (status.membership == .draining
                 ? "" : ", and too few other storage nodes could take them")
-            + (standing.drainRefusal.isEmpty ? "" : "; \(standing.drainRefusal)")
+            + (status.drainRefusal.isEmpty ? "" : "; \(status.drainRefusal)")
     }
 
     /// The store while it is open, for code that inspects the node from within its process.
