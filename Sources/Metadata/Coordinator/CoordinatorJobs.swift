@@ -57,7 +57,7 @@ struct CoordinatorJobs: Sendable {
         let mirrorController = MirrorController(
             mirror: mirror, nodes: nodeController, changed: changed, leadership: leadership,
             clocks: dependencies.clocks, logger: dependencies.logger)
-        services.repairStatus.report(on: backlog)
+        services.repairStatus.attach(backlog: backlog)
         leadership.onChange.set { [paced] _ in paced.noteChange() }
         let housekeeper = makeHousekeeper()
         group.addTask { try await mirrorController.run() }

@@ -54,7 +54,7 @@ struct PartitionMover: Sendable {
         /// The last sample of disk usage. It is refreshed only periodically, since usage changes
         /// with every heartbeat and computing a layout is costly.
         var disks: [NodeID: DiskUse] = [:]
-        var disksSeenAt: UInt64?
+        var disksSampledAt: UInt64?
         /// When the last warning about failing moves was logged.
         var warnedAt: UInt64?
         /// The last inputs for which the map needed no change.
@@ -84,13 +84,13 @@ struct PartitionMover: Sendable {
     /// Runs until cancelled.
     func run() async throws {
         try await withThrowingTaskGroup(of: Event.self) { group in
-            var memory = RoundState(changedAt: clocks.monotonic)
+            var roundState = RoundState(changedAt: clocks.monotonic)
             var queue = PullQueue()
             group.addTask { .due }
             for try await event in group {
                 switch event {
                 case .due:
-                    let isBusy = await advance(&memory, &queue)
+                    let isBusy = await advance(&roundState, &queue)
                     group.addTask {
                         try await clocks.tick(every: isBusy ? Self.busyPause : Self.pause)
                         return .due
@@ -98,7 +98,7 @@ struct PartitionMover: Sendable {
                 case .ended(let pull, let outcome):
                     ended(pull, outcome, &queue)
                     // Do not wait for the next tick: small partitions are copied in far less time.
-                    if outcome == .done, queue.isDrained { _ = await advance(&memory, &queue) }
+                    if outcome == .done, queue.isDrained { _ = await advance(&roundState, &queue) }
                 }
                 while let pull = queue.next(now: clocks.monotonic.milliseconds) {
                     group.addTask { .ended(pull, await perform(pull)) }
@@ -108,11 +108,11 @@ struct PartitionMover: Sendable {
     }
 
     /// Runs one round, and returns whether another step is due at once.
-    private func advance(_ memory: inout RoundState, _ queue: inout PullQueue) async -> Bool {
+    private func advance(_ roundState: inout RoundState, _ queue: inout PullQueue) async -> Bool {
         let start: UInt64 = clocks.monotonic.milliseconds
         if consensus.isLeader(.system), queue.defersPlanning(now: start) { return false }
         for _ in 0..<Self.stepsMax {
-            guard await plan(&memory, &queue, since: start) else { return false }
+            guard await plan(&roundState, &queue, since: start) else { return false }
         }
         return true
     }
@@ -153,14 +153,14 @@ struct PartitionMover: Sendable {
     /// - Parameter start: When the first step of this round began.
     /// - Returns: Whether a change was committed, so that the next step is due.
     private func plan(
-        _ memory: inout RoundState, _ queue: inout PullQueue, since start: UInt64
+        _ roundState: inout RoundState, _ queue: inout PullQueue, since start: UInt64
     ) async -> Bool {
         let now = clocks.monotonic.milliseconds
         guard consensus.isLeader(.system) else {
-            memory.planned = nil
-            memory.idle = nil
-            memory.disksSeenAt = nil
-            memory.target = []
+            roundState.planned = nil
+            roundState.idle = nil
+            roundState.disksSampledAt = nil
+            roundState.target = []
             backlog.moves = nil
             queue.stop()
             return false
@@ -171,14 +171,14 @@ struct PartitionMover: Sendable {
         report(queue.unreachable(now: now), state)
         queue.setLostNodes(
             Set(storage.filter { $0.membership == .lost || $0.membership == .left }.map(\.id)))
-        let inputs = planInputs(from: entries, state, storage, &memory, queue, now: now)
+        let inputs = planInputs(from: entries, state, storage, &roundState, queue, now: now)
         if inputs.isSettled, haveAllReported(storage, entries),
             let command = InitialErasurePlan.command(state, up: inputs.up, now: clocks.wall)
         {
             return await propose(command)
         }
         // The plan depends only on these inputs, so there is nothing to do until they change.
-        if inputs == memory.idle { return false }
+        if inputs == roundState.idle { return false }
         let planner = PartitionPlanner(
             state: state, up: inputs.up, full: inputs.full, disks: inputs.disks,
             failures: inputs.failures)
@@ -193,23 +193,25 @@ struct PartitionMover: Sendable {
         // Computing the layout is costly, so do it only if the inputs have changed. A new leader
         // first waits for every storage node's heartbeat: with the usage of only some disks, it
         // would undo the previous leader's rebalancing.
-        if inputs != memory.planned, haveAllReported(storage, entries) {
+        if inputs != roundState.planned, haveAllReported(storage, entries) {
             let (change, target) = planner.plan(isSettled: inputs.isSettled)
-            memory.target = target
+            roundState.target = target
             if let change {
                 guard await propose(change.command) else { return false }
-                deferMoves(change.deferred, &memory, &queue, now: now)
+                deferMoves(change.deferred, &roundState, &queue, now: now)
                 return true
             }
-            memory.planned = inputs
+            roundState.planned = inputs
         }
         let pulls = planner.pulls
         backlog.isMoving.store(planner.movingCount > 0, ordering: .relaxed)
         queue.plan(pulls, for: planner.pullIDs, up: inputs.up, now: now)
         queue.notePlanning(from: start, to: clocks.monotonic.milliseconds)
-        if memory.planned == inputs { publish(state, inputs, memory.target, queue, now: now) }
-        if pulls.isEmpty, planner.movingCount == 0, memory.planned == inputs {
-            memory.idle = inputs
+        if roundState.planned == inputs {
+            publish(state, inputs, roundState.target, queue, now: now)
+        }
+        if pulls.isEmpty, planner.movingCount == 0, roundState.planned == inputs {
+            roundState.idle = inputs
         }
         return false
     }
@@ -226,12 +228,12 @@ struct PartitionMover: Sendable {
     }
 
     private func deferMoves(
-        _ partitions: [PartitionID], _ memory: inout RoundState, _ queue: inout PullQueue,
+        _ partitions: [PartitionID], _ roundState: inout RoundState, _ queue: inout PullQueue,
         now: UInt64
     ) {
         guard let example = partitions.first else { return }
-        if memory.warnedAt.map({ now - $0 >= CoordinatorLimits.failingMilliseconds }) ?? true {
-            memory.warnedAt = now
+        if roundState.warnedAt.map({ now - $0 >= CoordinatorLimits.failingMilliseconds }) ?? true {
+            roundState.warnedAt = now
             logger.warning(
                 """
                 partition moves keep failing: they are deferred behind other moves and retried \
@@ -247,19 +249,21 @@ struct PartitionMover: Sendable {
 
     private func planInputs(
         from entries: [NodeID: Liveness.Entry], _ state: ClusterState,
-        _ storage: [ClusterState.Node], _ memory: inout RoundState, _ queue: PullQueue, now: UInt64
+        _ storage: [ClusterState.Node], _ roundState: inout RoundState, _ queue: PullQueue,
+        now: UInt64
     ) -> PlanInputs {
         let up = Set(entries.filter { $0.value.state == .up && $0.value.isReported }.keys)
         let present = up.intersection(storage.map(\.id))
-        if present != memory.storage {
-            memory.storage = present
-            memory.changedAt = MonotonicTime(milliseconds: now)
-            memory.disksSeenAt = nil
+        if present != roundState.storage {
+            roundState.storage = present
+            roundState.changedAt = MonotonicTime(milliseconds: now)
+            roundState.disksSampledAt = nil
         }
-        if memory.disksSeenAt.map({ now - $0 >= CoordinatorLimits.diskSampleMilliseconds }) ?? true
+        if roundState.disksSampledAt.map({ now - $0 >= CoordinatorLimits.diskSampleMilliseconds })
+            ?? true
         {
-            memory.disksSeenAt = now
-            memory.disks = Dictionary(
+            roundState.disksSampledAt = now
+            roundState.disks = Dictionary(
                 uniqueKeysWithValues: storage.compactMap { node in
                     guard let entry = entries[node.id], entry.isReported else { return nil }
                     return (node.id, DiskUse(entry.report))
@@ -272,10 +276,12 @@ struct PartitionMover: Sendable {
         return PlanInputs(
             revision: state.revision, up: up,
             down: Set(storage.map(\.id).filter { entries[$0]?.state != .up }),
-            full: queue.excludedNodes(now: now), disks: memory.disks,
+            full: queue.excludedNodes(now: now), disks: roundState.disks,
             failures: queue.failures(now: now),
             isSettled: !areDisksStarting()
-                && (isComplete || now - memory.changedAt.milliseconds >= Self.settleMilliseconds))
+                && (isComplete
+                    || now - roundState.changedAt.milliseconds >= Self.settleMilliseconds)
+        )
     }
 
     /// Whether every storage node has sent this leader a heartbeat or has timed out.

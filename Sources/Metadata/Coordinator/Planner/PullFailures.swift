@@ -35,8 +35,8 @@ struct PullFailures {
     ///   succeed next time, so it starts a new streak.
     mutating func failed(_ pullID: PullID, _ reason: Reason, begunAt: UInt64, now: UInt64) {
         let isNew = now - begunAt >= CoordinatorLimits.progressMilliseconds
-        func extended(_ span: Streak?) -> Streak {
-            Streak(first: isNew ? now : span?.first ?? now, last: now, text: reason.text)
+        func extended(_ streak: Streak?) -> Streak {
+            Streak(first: isNew ? now : streak?.first ?? now, last: now, text: reason.text)
         }
         moves[pullID] = extended(moves[pullID])
         for node in reason.unresponsive { nodes[node] = extended(nodes[node]) }
@@ -100,7 +100,7 @@ struct PullFailures {
     }
 
     /// A deferred node or move is retried within this time, if there is still something to move.
-    private func isRecent(_ span: Streak, now: UInt64) -> Bool {
-        now - span.last < 2 * CoordinatorLimits.deferralMilliseconds
+    private func isRecent(_ streak: Streak, now: UInt64) -> Bool {
+        now - streak.last < 2 * CoordinatorLimits.deferralMilliseconds
     }
 }

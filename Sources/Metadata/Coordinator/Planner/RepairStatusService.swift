@@ -18,7 +18,7 @@ final class RepairStatusService: Sendable {
         self.nodes = nodes
     }
 
-    func report(on backlog: RepairBacklog) { self.backlog.withLock { $0 = backlog } }
+    func attach(backlog: RepairBacklog) { self.backlog.withLock { $0 = backlog } }
 
     /// The nodes without a recent heartbeat, as reported by the system range's leader.
     var downNodes: Set<NodeID> {
