@@ -29,10 +29,10 @@ package struct PartitionPlace: Hashable, Sendable {
     /// - Parameter live: The nodes whose copies count: those not marked lost or removed.
     package func receivers(among live: Set<NodeID>) -> [NodeID] {
         // The list gets shorter, and is left with fewer live nodes than before, or none.
-        let isNarrowing: Bool =
+        let reducesCopies: Bool =
             next.count < nodes.count
             && next.count(where: live.contains) < max(1, nodes.count(where: live.contains))
-        return isNarrowing ? next : destinations
+        return reducesCopies ? next : destinations
     }
 
     /// Whether the partition is closed to writes because all partitions of its erasure profile are
