@@ -127,7 +127,7 @@ struct CoordinatorServices: Sendable {
     }
 
     var slowDiskNote: String? {
-        context.consensus.syncTime.note(now: context.clocks.monotonic.milliseconds)
+        context.consensus.syncTime.statusMessage(now: context.clocks.monotonic.milliseconds)
     }
 
     private func handleStatus(_ request: ProtoStatusRequest) async throws -> ProtoStatusReply {

@@ -10,8 +10,8 @@ package enum RaftLimits {
     package static let pendingWritesMax = 1024
     /// Election timeouts after which a pending write means that the disk has stalled. A leader then
     /// steps down if a majority can continue without it.
-    package static let stuckTimeoutsMax: UInt64 = 5
-    /// Election timeouts that slow writes may add to an election or to ``stuckTimeoutsMax``.
+    package static let stallTimeoutsMax: UInt64 = 5
+    /// Election timeouts that slow writes may add to an election or to ``stallTimeoutsMax``.
     static let slowTimeoutsMax: UInt64 = 10
     /// A leader's disk lags if a write takes this many times as long as the followers needed to
     /// commit it. The margin is wide because identical disks vary too: a write may wait for the

@@ -68,9 +68,9 @@ extension RaftNode {
 
     /// Whether the oldest pending write has waited so long that the disk counts as stalled.
     /// Campaigning is useless then, because the vote requests would wait behind that write.
-    func isDiskStuck(now: UInt64) -> Bool {
+    func isDiskStalled(now: UInt64) -> Bool {
         guard let oldest = pendingWrites.first else { return false }
-        return now >= oldest.at + timeoutMilliseconds * RaftLimits.stuckTimeoutsMax
+        return now >= oldest.at + timeoutMilliseconds * RaftLimits.stallTimeoutsMax
             + slowDiskMilliseconds
     }
 
@@ -186,7 +186,7 @@ extension RaftNode {
     /// Accepts a leadership transfer by campaigning at once, without a pre-vote (Raft thesis
     /// §3.10).
     mutating func receiveTimeoutNow(from node: NodeID, now: UInt64) {
-        guard role != .leader, canCampaign, !isDiskStuck(now: now), node == leader else { return }
+        guard role != .leader, canCampaign, !isDiskStalled(now: now), node == leader else { return }
         campaign(isForced: true, now: now)
     }
 

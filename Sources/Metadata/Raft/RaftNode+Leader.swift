@@ -39,7 +39,7 @@ extension RaftNode {
             return
         }
         if !mayLead && transfer == nil
-            || isDiskStuck(now: now) && canMajorityContinueWithoutLeader(now: now)
+            || isDiskStalled(now: now) && canMajorityContinueWithoutLeader(now: now)
         {
             becomeFollower(term: term, leader: nil, now: now)
             return

@@ -78,7 +78,7 @@ extension RaftNode {
         if role == .leader {
             tickLeader(now: now)
         } else if now >= electionDeadline {
-            if canCampaign, !isVotePending, !isDiskStuck(now: now) {
+            if canCampaign, !isVotePending, !isDiskStalled(now: now) {
                 startPreVote(now: now)
             } else {
                 resetElectionDeadline(now: now)

@@ -30,8 +30,8 @@ struct GroupLog {
     var lastIndex: LogIndex { (first + locations.count).previous }
 
     var last: LogPosition {
-        guard let place = locations.last else { return mark.position }
-        return LogPosition(index: lastIndex, term: place.term)
+        guard let location = locations.last else { return mark.position }
+        return LogPosition(index: lastIndex, term: location.term)
     }
 
     /// Whether no entries are missing between the mark and the last entry.
@@ -45,11 +45,11 @@ struct GroupLog {
     /// Appends the entry, after removing any entries from its index on.
     ///
     /// - Returns: `false`, without any change, if the entry is not contiguous with the others.
-    mutating func append(_ entry: RaftEntry, at place: EntryLocation) -> Bool {
+    mutating func append(_ entry: RaftEntry, at location: EntryLocation) -> Bool {
         precondition(entry.index > mark.position.index, "an entry in front of the mark")
         guard entry.index >= first, entry.index <= lastIndex.next else { return false }
         cut(from: entry.index)
-        locations.append(place)
+        locations.append(location)
         if case .membership(let membership) = entry.payload {
             memberships.append((entry.index, membership))
         }
@@ -118,7 +118,7 @@ private struct EntryLocations {
 
     subscript(index: Int) -> EntryLocation { array[removed + index] }
 
-    mutating func append(_ place: EntryLocation) { array.append(place) }
+    mutating func append(_ location: EntryLocation) { array.append(location) }
 
     mutating func removeAll() {
         array = []

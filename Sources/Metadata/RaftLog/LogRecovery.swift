@@ -117,8 +117,8 @@ struct LogRecovery {
         let sizeBefore = try attempt { () throws(DiskError) in try before?.file.size() }
         // A segment is removed only once its successor is durable. So a segment other than number 1
         // that has no predecessor on disk was once valid.
-        let isFirst = number == 1 || before != nil
-        guard isLast, isFirst, sizeBefore == nil || sizeBefore != before?.end else {
+        let isFirstOrHasPredecessor = number == 1 || before != nil
+        guard isLast, isFirstOrHasPredecessor, sizeBefore == nil || sizeBefore != before?.end else {
             throw .corrupt(file: name, offset: 0, what: "corrupt segment header")
         }
         try checkTail(&reader, at: 0, salt: nil)
@@ -173,14 +173,14 @@ struct LogRecovery {
             guard let slot = groups.index(forKey: range),
                 entry.index > groups.values[slot].mark.position.index
             else { return false }
-            let place = EntryLocation(
+            let location = EntryLocation(
                 term: entry.term, segment: segment, offset: UInt32(offset), bytes: UInt32(bytes))
-            if groups.values[slot].append(entry, at: place) { return true }
+            if groups.values[slot].append(entry, at: location) { return true }
             // A gap is not corruption yet: the missing entries may have been compacted, and their
             // segment removed. The mark of that compaction then comes later in the log and covers
             // the gap, which `checkGroups` verifies.
             groups.values[slot].skip(to: entry.index)
-            return groups.values[slot].append(entry, at: place)
+            return groups.values[slot].append(entry, at: location)
         }
         return true
     }

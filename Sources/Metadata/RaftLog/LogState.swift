@@ -137,10 +137,10 @@ struct LogState {
         switch item {
         case .entry(let range, let entry):
             metrics.entryCount += 1
-            let place = EntryLocation(
+            let location = EntryLocation(
                 term: entry.term, segment: segment.number,
                 offset: UInt32(segment.end + span.lowerBound), bytes: UInt32(span.count))
-            let isAppended = groups[range]?.append(entry, at: place) ?? false
+            let isAppended = groups[range]?.append(entry, at: location) ?? false
             precondition(isAppended, "checked before")
         case .hardState(let range, let state): groups[range]?.set(state)
         case .mark(let range, let mark): groups[range]?.truncate(to: mark)
@@ -248,29 +248,29 @@ struct LogState {
         var entries: [RaftEntry] = []
         var bytes = 0
         var index = from
-        while let place = group.location(at: index) {
-            bytes += Int(place.bytes)
+        while let location = group.location(at: index) {
+            bytes += Int(location.bytes)
             if bytes > bytesMax && !entries.isEmpty { break }
-            entries.append(try read(range, index, place))
+            entries.append(try read(range, index, location))
             index = index.next
         }
         return entries
     }
 
     private func read(
-        _ range: RangeID, _ index: LogIndex, _ place: EntryLocation
+        _ range: RangeID, _ index: LogIndex, _ location: EntryLocation
     ) throws(RaftLogError) -> RaftEntry {
-        guard let first = segments.first, place.segment >= first.number else {
+        guard let first = segments.first, location.segment >= first.number else {
             preconditionFailure("a live entry in a removed segment")
         }
-        let segment = segments[Int(place.segment - first.number)]
-        let start = Int(place.offset)
+        let segment = segments[Int(location.segment - first.number)]
+        let start = Int(location.offset)
         let bytes = try attempt { () throws(DiskError) in
-            try segment.file.read(start..<start + Int(place.bytes))
+            try segment.file.read(start..<start + Int(location.bytes))
         }
         var offset = 0
         guard case .entry(range, let entry)? = LogItem.decode(bytes, at: &offset, to: bytes.count),
-            entry.index == index, entry.term == place.term
+            entry.index == index, entry.term == location.term
         else {
             throw .corrupt(
                 file: segment.file.name, offset: start, what: "entry \(index) of \(range)")

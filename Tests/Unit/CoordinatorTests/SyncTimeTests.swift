@@ -5,22 +5,22 @@ import Testing
 @Suite struct SyncTimeTests {
     @Test func `the sync time excludes the wait for the previous sync`() {
         var time: SyncTime = SyncTime()
-        time.wait(since: 1_000)
-        time.complete(total: 1, now: 3_000)
-        time.wait(since: 1_100)
-        time.complete(total: 3, now: 7_000)
-        time.complete(total: 3, now: 7_001)
-        #expect(time.note(now: 8_000) == "slow disk: a sync of its Raft log takes 2.0 s")
+        time.setOldestPendingWrite(at: 1_000)
+        time.recordSyncs(total: 1, now: 3_000)
+        time.setOldestPendingWrite(at: 1_100)
+        time.recordSyncs(total: 3, now: 7_000)
+        time.recordSyncs(total: 3, now: 7_001)
+        #expect(time.statusMessage(now: 8_000) == "slow disk: a sync of its Raft log takes 2.0 s")
         #expect(time.allowanceMilliseconds == 10_000)
-        time.wait(since: 9_000)
-        time.complete(total: 4, now: 9_001)
-        #expect(time.note(now: 9_001) == nil && !time.isSlow)
+        time.setOldestPendingWrite(at: 9_000)
+        time.recordSyncs(total: 4, now: 9_001)
+        #expect(time.statusMessage(now: 9_001) == nil && !time.isSlow)
     }
 
     @Test func `a sync that hangs is reported, and extends no timeout`() {
         var time: SyncTime = SyncTime()
-        time.wait(since: 1_000)
-        #expect(time.note(now: 61_000) != nil)
+        time.setOldestPendingWrite(at: 1_000)
+        #expect(time.statusMessage(now: 61_000) != nil)
         #expect(time.allowanceMilliseconds == 0)
     }
 

@@ -51,7 +51,7 @@ final class ReadFence: Sendable {
     private let end = Atomic<UInt64>(0)
 
     /// - Parameter end: When the lease ends; `nil` closes the fence.
-    func open(until end: MonotonicTime?) {
+    func setLeaseEnd(_ end: MonotonicTime?) {
         self.end.store(end?.milliseconds ?? 0, ordering: .sequentiallyConsistent)
     }
 

@@ -149,6 +149,6 @@ struct GroupOpener: Sendable {
     private func suspended(
         _ store: any CatalogueStore, _ health: ReplicaHealth
     ) throws -> OpenedGroup {
-        OpenedGroup(range, try GroupRecovery(quarantined: store, range: range, log: log), health)
+        OpenedGroup(range, try GroupRecovery(suspended: store, range: range, log: log), health)
     }
 }

@@ -113,7 +113,7 @@ struct GroupRecovery {
     /// For a replica that is damaged or waits to be rebuilt. The store's content is ignored, and
     /// the group starts at the log's mark.
     init(
-        quarantined store: any CatalogueStore, range: RangeID, log: RaftLog
+        suspended store: any CatalogueStore, range: RangeID, log: RaftLog
     ) throws(RaftHostError) {
         guard let group = log.group(range) else { throw .logLost(range) }
         self.store = store

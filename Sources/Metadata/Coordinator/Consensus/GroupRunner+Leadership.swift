@@ -97,7 +97,7 @@ extension GroupRunner {
     func transferAway(now: MonotonicTime) -> Bool {
         guard node.isLeader else { return false }
         if let transferredAwayAt {
-            let end = transferredAwayAt.milliseconds + RaftHostLimits.damagedPauseMilliseconds
+            let end = transferredAwayAt.milliseconds + RaftHostLimits.transferAwayPauseMilliseconds
             guard now.milliseconds >= end else { return false }
         }
         guard beginHandOver(.departure(staying: Set(node.membership.voters)), now: now) else {

@@ -115,7 +115,7 @@ extension GroupRunner {
         // Only uncommitted entries remain, and without a leader they may do so for long. Rewriting
         // them at the end of the log frees the old segments.
         if isPinning, index == applied.index, node.lastPosition.index > index {
-            effects.log.append(.renew(range))
+            effects.log.append(.relocateEntries(range))
         }
         guard index >= logFirst, let mark = node.mark(at: index) else { return }
         node.compacted(to: index)

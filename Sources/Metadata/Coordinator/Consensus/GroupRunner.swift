@@ -176,7 +176,7 @@ final class GroupRunner {
         let isCurrent = applied.term == term
         let isServing = isLeader && isCurrent && suspendedAt == nil
         let isOpen = isServing && !isHandingOver
-        handle.fence.open(until: isOpen ? withNode { $0.leaseEnd(now: now) } : nil)
+        handle.fence.setLeaseEnd(isOpen ? withNode { $0.leaseEnd(now: now) } : nil)
         let state = GroupHandle.Published(
             isServing: isServing, term: term.rawValue, leader: node.leader, voters: voters,
             isBehind: isBehind)
@@ -301,7 +301,7 @@ final class GroupRunner {
         for request in proposals { effects.respond(request, .notLeader(leaderHint)) }
         proposals = []
         refuseReads(&effects)
-        handle.fence.open(until: nil)
+        handle.fence.setLeaseEnd(nil)
         handle.state.isServing = false
     }
 

@@ -211,7 +211,7 @@ final class HostLoop {
     /// Pauses balancing while log syncs are slow, and transfers leadership if ``SlowLog`` says so.
     private func checkLogSpeed(now: MonotonicTime) {
         let since: UInt64? = oldestPendingWriteAt
-        log.syncTime.withLock { $0.wait(since: since) }
+        log.syncTime.withLock { $0.setOldestPendingWrite(at: since) }
         if log.syncTime.withLock({ $0.isSlow }) || isLogTooSlow(forSyncs: 2, now: now) {
             balancingResumesAt = now.milliseconds + SlowLog.balancingPauseMilliseconds
         }
@@ -226,7 +226,8 @@ final class HostLoop {
         guard slowLog.tick(isBehind: isBehind),
             groups.count(where: { $0.transferOffSlowDisk(now: now) }) > 0
         else { return }
-        log.slowUntil.store(now.milliseconds + SlowLog.noteMilliseconds, ordering: .relaxed)
+        log.slowUntil.store(
+            now.milliseconds + SlowLog.statusMessageMilliseconds, ordering: .relaxed)
         logger.warning("the disk of the Raft log is slow: transferring leadership")
     }
 
@@ -374,8 +375,8 @@ final class HostLoop {
         counters.add(report)
         let since: UInt64? = oldestPendingWriteAt
         log.syncTime.withLock {
-            $0.wait(since: since)
-            $0.complete(total: report.metrics.syncCount, now: now.milliseconds)
+            $0.setOldestPendingWrite(at: since)
+            $0.recordSyncs(total: report.metrics.syncCount, now: now.milliseconds)
         }
         for acknowledgement in report.acknowledgements {
             group(acknowledgement.range)?.persisted(acknowledgement, now: now, &effects)

@@ -14,7 +14,7 @@ final class LogLane: Sendable {
         /// Drops the group's entries up to this position, which a checkpoint has made durable.
         case truncate(RangeID, SnapshotMark)
         /// Rewrites the group's remaining entries at the end of the log, to free older segments.
-        case renew(RangeID)
+        case relocateEntries(RangeID)
         /// Restarts the group's log at an installed snapshot. Reported in `resets` once durable.
         case reset(RangeID, SnapshotMark)
         case read(RangeID, RaftReady.EntriesWanted)
@@ -206,12 +206,12 @@ final class LogLane: Sendable {
             try log.reset(range, to: mark)
             resets.append(range)
         }
-        for case .renew(let range) in requests { try renew(range) }
+        for case .relocateEntries(let range) in requests { try relocateEntries(range) }
         return resets
     }
 
     /// Leaves the log unchanged if the disk is full or the entries cannot be read.
-    private func renew(_ range: RangeID) throws(RaftLogError) {
+    private func relocateEntries(_ range: RangeID) throws(RaftLogError) {
         do throws(RaftLogError) {
             try log.relocateEntries(range)
         } catch {

@@ -85,7 +85,7 @@ extension RaftHost {
     func recordCommitted() async {
         let pause = Duration.milliseconds(ClusterViewLimits.markSaveMilliseconds)
         while (try? await clocks.sleep(for: pause)) != nil, let survey = await survey([]) {
-            mark.record(.with { $0.positions = survey.applied }, at: clocks.monotonic)
+            highWaterMark.record(.with { $0.positions = survey.applied }, at: clocks.monotonic)
             expireKeptSnapshots()
         }
     }

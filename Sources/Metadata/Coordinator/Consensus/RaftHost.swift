@@ -105,7 +105,7 @@ package final class RaftHost: Sendable {
     package let eventLoop: any EventLoop
     /// The file in which ``recordCommitted()`` saves the groups' applied positions, so that a
     /// restart knows which entries were committed.
-    let mark: HighWaterMark
+    let highWaterMark: HighWaterMark
     /// The free bytes of each coordinator whose disk is too full for more objects.
     let lowSpaceNodes = Mutex<[NodeID: UInt64]>([:])
     private let loop: NIOLoopBoundBox<HostLoop?>
@@ -128,7 +128,7 @@ package final class RaftHost: Sendable {
         receiver = parts.receiver
         me = parts.me
         directory = parts.directory
-        mark = parts.mark
+        highWaterMark = parts.mark
         eventLoop = parts.eventLoop
         loop = parts.loop
         log = parts.log

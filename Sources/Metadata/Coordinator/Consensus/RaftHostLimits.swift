@@ -63,7 +63,7 @@ package enum RaftHostLimits {
     static let damagedSnapshotRetry = Duration.seconds(60)
     /// The minimum time between two leadership transfers of a group because of a damaged replica or
     /// a slow disk.
-    static let damagedPauseMilliseconds: UInt64 = 10_000
+    static let transferAwayPauseMilliseconds: UInt64 = 10_000
     /// How long a state machine that has stopped applying because of damage waits for a comparison
     /// of the replicas to order its rebuild, before the process stops. The log is not truncated
     /// meanwhile.
@@ -98,7 +98,7 @@ package enum RaftHostLimits {
         precondition(segmentsKeptForSnapshots > 3, "a group that pins the log still keeps them")
         precondition(segmentsReserved > 3, "the log takes as many before anybody has to cut it")
         precondition(
-            damagedPauseMilliseconds < balanceMilliseconds,
+            transferAwayPauseMilliseconds < balanceMilliseconds,
             "who is given back a group that it can't read may leave it at once")
         precondition(
             segmentsForDeletions > 2 * segmentsReserved,

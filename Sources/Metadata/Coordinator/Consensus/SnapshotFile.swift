@@ -22,7 +22,7 @@ final class SnapshotFile: Sendable {
         var sum = CRC32C()
     }
 
-    private static let positionBytes: Int = 12
+    private static let trailerBytes: Int = 12
 
     let path: String
     let size: Int
@@ -47,7 +47,7 @@ final class SnapshotFile: Sendable {
     ) throws(DiskError) -> SnapshotFile {
         let path = directory + "/" + name
         remove(path)
-        let file = try FileDisk(directory: directory).create(name, bytes: size + positionBytes)
+        let file = try FileDisk(directory: directory).create(name, bytes: size + trailerBytes)
         return SnapshotFile(path: path, size: size, file: file)
     }
 
@@ -60,8 +60,8 @@ final class SnapshotFile: Sendable {
     ) throws(DiskError) -> SnapshotFile? {
         guard access(directory + "/" + name, F_OK) == 0 else { return nil }
         let file = try FileDisk(directory: directory).open(name)
-        var position = ByteBuffer(bytes: try file.read(size..<size + positionBytes))
-        guard let (offset, sum) = position.readMultipleIntegers(as: (Int, UInt32).self),
+        var trailer = ByteBuffer(bytes: try file.read(size..<size + trailerBytes))
+        guard let (offset, sum) = trailer.readMultipleIntegers(as: (Int, UInt32).self),
             (0...size).contains(offset)
         else { return nil }
         let resumed = SnapshotFile(path: directory + "/" + name, size: size, file: file)

@@ -36,7 +36,7 @@ extension RaftHost {
     package func avoidLeading(_ ranges: Set<RangeID>) {
         let request = HostRequest(
             range: .system, bytes: [], deadline: .distantFuture, begun: now, done: { _ in })
-        let follow: @Sendable (HostLoop) -> Void = { [clocks] loop in
+        let update: @Sendable (HostLoop) -> Void = { [clocks] loop in
             let now = clocks.monotonic
             let canVote = !loop.isLogTooSlow(forSyncs: 1, now: now)
             for group in loop.groups {
@@ -44,6 +44,6 @@ extension RaftHost {
                 group.transferIfStalled(canVote: canVote, now: now)
             }
         }
-        inbox.post(.control(request, follow))
+        inbox.post(.control(request, update))
     }
 }

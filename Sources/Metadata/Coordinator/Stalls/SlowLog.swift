@@ -8,7 +8,7 @@ struct SlowLog {
     /// The disk must have been behind on this many of the last ten ticks of the loop's timer.
     static let lateTicksMax: Int = 5
     /// How long `cluster.status` mentions the slow disk.
-    static let noteMilliseconds: UInt64 = 30_000
+    static let statusMessageMilliseconds: UInt64 = 30_000
     /// How long leaderships are not balanced after a slow write.
     static let balancingPauseMilliseconds: UInt64 = 5_000
 

@@ -17,12 +17,14 @@ package struct SyncTime: Sendable {
     ///
     /// - Parameter since: When the oldest write that is not durable was handed to the log; `nil` if
     ///   all are durable.
-    mutating func wait(since: UInt64?) { waitingSince = since.map { max($0, completedAt) } }
+    mutating func setOldestPendingWrite(at since: UInt64?) {
+        waitingSince = since.map { max($0, completedAt) }
+    }
 
     /// The log has finished a batch.
     ///
     /// - Parameter total: The number of syncs since the log was opened.
-    mutating func complete(total: UInt64, now: UInt64) {
+    mutating func recordSyncs(total: UInt64, now: UInt64) {
         let count: UInt64 = syncCount.map { total - min($0, total) } ?? 1
         syncCount = total
         guard count > 0, let since = waitingSince else { return }
@@ -40,8 +42,8 @@ package struct SyncTime: Sendable {
     }
 
     /// A message for `cluster.status`; `nil` unless the current sync or a recent one is slow.
-    func note(now: UInt64) -> String? {
-        let recent: UInt64 = now < completedAt + SlowLog.noteMilliseconds ? latest : 0
+    func statusMessage(now: UInt64) -> String? {
+        let recent: UInt64 = now < completedAt + SlowLog.statusMessageMilliseconds ? latest : 0
         let time: UInt64 = max(recent, now - min(waitingSince ?? now, now))
         guard time >= Self.slowMilliseconds else { return nil }
         return "slow disk: a sync of its Raft log takes \(time / 1_000).\(time % 1_000 / 100) s"
