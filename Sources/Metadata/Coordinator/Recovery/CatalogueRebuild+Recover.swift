@@ -86,7 +86,7 @@ extension CatalogueRebuild {
         try directory.afterStep("copy \(range)")
         try staged.check(range)
         guard let log = survivor.log else { return }
-        try staged.applyTail(of: range, from: log)
+        try staged.replayExactly(of: range, from: log)
         try directory.afterStep("apply the log of \(range)")
     }
 

@@ -49,13 +49,13 @@ extension CatalogueRebuild {
             try SQLiteStore.open(
                 range, at: stagedPath(of: range), supportedVersions: supportedVersions
             ).close()
-            if try completes(range, of: survivor) { return "the Raft log" }
+            if try checkAndReplay(range, of: survivor) { return "the Raft log" }
         }
         if try repairExactly(range, of: survivor, from: original(of: range) + ".spare") {
             return "its spare copy and the Raft log"
         }
         try placeCorrected(range)
-        return try completes(range, of: survivor) ? "its own pages" : nil
+        return try checkAndReplay(range, of: survivor) ? "its own pages" : nil
     }
 
     /// Replays the Raft log onto an older copy of the range.
@@ -66,7 +66,7 @@ extension CatalogueRebuild {
     {
         guard let last = survivor.log?.group(range)?.last.index else { return false }
         try place(older, as: range)
-        return try completes(range, of: survivor, indexMax: last.rawValue)
+        return try checkAndReplay(range, of: survivor, indexMax: last.rawValue)
     }
 
     /// Salvages the readable rows of a data range. The system range, and a data range whose file is
@@ -101,11 +101,11 @@ extension CatalogueRebuild {
             }
             // Entries were lost even without a gap: otherwise the lossless repair would have
             // worked.
-            let gaps: [RepairFinding] = try staged.applyRest(of: range, from: survivor.log)
+            let gaps: [RepairFinding] = try staged.replayWithLoss(of: range, from: survivor.log)
             return gaps.isEmpty ? [.lostEntries(after: applied, through: nil)] : gaps
         }
         try staged.check(range)
-        return findings + (try staged.applyRest(of: range, from: survivor.log))
+        return findings + (try staged.replayWithLoss(of: range, from: survivor.log))
     }
 
     /// Copies the readable rows to a new file, and looks for the lost ones in the backup, the Raft
@@ -159,12 +159,13 @@ extension CatalogueRebuild {
     ///
     /// - Returns: `false` if the file is damaged, its applied index exceeds `indexMax`, or the log
     ///   does not continue it.
-    private func completes(_ range: RangeID, of survivor: Survivor, indexMax: UInt64 = .max) throws
+    private func checkAndReplay(_ range: RangeID, of survivor: Survivor, indexMax: UInt64 = .max)
+        throws
         -> Bool
     {
         do {
             guard try staged.check(range) <= indexMax else { return false }
-            if let log = survivor.log { try staged.applyTail(of: range, from: log) }
+            if let log = survivor.log { try staged.replayExactly(of: range, from: log) }
             return true
         } catch  where Self.isRepairable(error) {
             return false

@@ -123,7 +123,7 @@ package struct CatalogueRebuild: Sendable {
         var marks: [(RangeID, SnapshotMark)] = []
         for range in Self.ranges(of: state) {
             let mark = try staged.makeSoleVoter(
-                range, to: me.node, timeline: range == .system ? timeline : nil)
+                of: range, voter: me.node, timeline: range == .system ? timeline : nil)
             marks.append((range, mark))
             try directory.afterStep("hand over \(range)")
         }

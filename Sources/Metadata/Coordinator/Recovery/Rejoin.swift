@@ -74,9 +74,9 @@ package struct Rejoin: Sendable {
     /// repeated after a crash. Blocks.
     package func reset(for proposal: FormationProposal) throws {
         let files = FileManager.default
-        let beginning = GroupsStartedMarker(directory: directory.path)
+        let startedMarker = GroupsStartedMarker(directory: directory.path)
         let aside: String = directory.path(of: Self.folder)
-        try beginning.write()
+        try startedMarker.write()
         try files.createDirectory(atPath: aside, withIntermediateDirectories: true)
         for name in Self.replaced where files.fileExists(atPath: directory.path(of: name)) {
             let target: String = aside + "/" + name
@@ -86,7 +86,7 @@ package struct Rejoin: Sendable {
         try DurableFile.syncDirectory(aside)
         try directory.replaceNode(with: Randomness.system.identifier())
         try adopt(proposal)
-        try beginning.remove()
+        try startedMarker.remove()
     }
 
     /// Records the cluster in a directory without a Raft log, so that the coordinator waits to be

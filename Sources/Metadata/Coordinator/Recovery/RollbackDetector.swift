@@ -145,8 +145,10 @@ actor RollbackDetector {
         guard consensus.isLeader(.system), mirror.state.cluster != nil,
             let survey = await history.survey([])
         else { return reset() }
-        let asked = survey.voters.union(mark.voters.compactMap { NodeID(bytes: $0) }).union([me])
-        let replies = await compare(.with { $0.positions = mark.positions }, on: asked)
+        let coordinators = survey.voters.union(mark.voters.compactMap { NodeID(bytes: $0) }).union([
+            me
+        ])
+        let replies = await compare(.with { $0.positions = mark.positions }, on: coordinators)
         guard let timeline = replies[me]?.timeline, suspectMark != nil else { return }
         guard mark.timeline >= timeline,
             let found = RollbackPlan.finding(

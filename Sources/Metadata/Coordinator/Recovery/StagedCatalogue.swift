@@ -49,7 +49,7 @@ struct StagedCatalogue {
     ///
     /// It applies every entry that the store lacks. Some may never have been committed, but others
     /// were acknowledged to clients, and the log does not distinguish them.
-    func applyTail(of range: RangeID, from log: RaftLog) throws {
+    func replayExactly(of range: RangeID, from log: RaftLog) throws {
         try withStore(range) { store in
             let found: GroupRecovery
             do throws(RaftHostError) {
@@ -62,7 +62,7 @@ struct StagedCatalogue {
         }
     }
 
-    /// Replays as much of the log as possible. Use it instead of `applyTail` as the last resort,
+    /// Replays as much of the log as possible. Use it instead of `replayExactly` as the last resort,
     /// once no lossless repair has worked and the store is a salvaged file or an older copy.
     ///
     /// If the log begins after the store's applied index, the entries in between are lost. The
@@ -72,7 +72,7 @@ struct StagedCatalogue {
     /// the store have different terms at the applied index, since their histories have diverged.
     ///
     /// - Returns: The span of entries that was lost; empty if none is known to be lost.
-    func applyRest(of range: RangeID, from log: RaftLog?) throws -> [RepairFinding] {
+    func replayWithLoss(of range: RangeID, from log: RaftLog?) throws -> [RepairFinding] {
         try withStore(range) { store in
             let applied = store.appliedIndex
             guard let log, let start = log.group(range)?.mark.position.index else { return [] }
@@ -123,7 +123,7 @@ struct StagedCatalogue {
     /// - Returns: The position and membership of the last entry, after which the new Raft log
     ///   starts.
     func makeSoleVoter(
-        _ range: RangeID, to voter: NodeID, timeline: ProtoBeginTimeline?
+        of range: RangeID, voter: NodeID, timeline: ProtoBeginTimeline?
     ) throws -> SnapshotMark {
         try withStore(range) { store in
             guard store.appliedIndex > 0, let old = StoreNote(bytes: store.note) else {
