@@ -84,7 +84,7 @@ struct ChunkSweep: Sendable {
         for bounds in start.ranges {
             fence = min(fence, try await sweepClient.findUnreferenced([], in: bounds.range).fence)
         }
-        let (brake, found) = try await count(bornBefore: fence, since: start)
+        let (brake, found) = try await count(createdBefore: fence, since: start)
         lastCount.record(brake)
         guard !brake.isEngaged else {
             return logger.error(
@@ -96,7 +96,7 @@ struct ChunkSweep: Sendable {
         if found?.isEmpty == true { return }
         try await awaitChecks(since: start)
         guard let found else {
-            return try await walk(bornBefore: fence, since: start) {
+            return try await walk(createdBefore: fence, since: start) {
                 try await delete($0, since: start)
             }
         }
@@ -131,13 +131,13 @@ struct ChunkSweep: Sendable {
 
     /// - Returns: The count, and the unreferenced chunks unless they are too many to remember.
     private func count(
-        bornBefore fence: UInt32, since start: ClusterState
+        createdBefore fence: UInt32, since start: ClusterState
     ) async throws -> (SweepBrake, [ChunkID]?) {
         var brake = SweepBrake(storedCount: store.usage.chunkCount, cluster: start)
         var tombstones = ReplicaTombstones(me: me, probe: probe)
         var found: [ChunkID]? = []
         var unprobed: [ChunkID] = []
-        try await walk(bornBefore: fence, since: start) { chunks in
+        try await walk(createdBefore: fence, since: start) { chunks in
             found?.append(contentsOf: chunks)
             if found?.count ?? 0 > rememberedMax { found = nil }
             for chunk in chunks where brake.counts(chunk) {
@@ -160,7 +160,7 @@ struct ChunkSweep: Sendable {
     ///
     /// - Parameter body: Receives the unreferenced chunks of each batch.
     private func walk(
-        bornBefore fence: UInt32, since start: ClusterState,
+        createdBefore fence: UInt32, since start: ClusterState,
         _ body: ([ChunkID]) async throws -> Void
     ) async throws {
         var batch: [ChunkID] = []
@@ -172,7 +172,7 @@ struct ChunkSweep: Sendable {
         for (number, partition) in inTurn.enumerated() {
             var after: ChunkID?
             repeat {
-                let page = try await page(partition, after: after, bornBefore: fence)
+                let page = try await page(partition, after: after, createdBefore: fence)
                 after = page.next
                 batch += page.chunks
                 if batch.count >= StorageNodeLimits.sweepBatch {
@@ -192,7 +192,7 @@ struct ChunkSweep: Sendable {
     /// Lists the next chunks from before `fence`. Within a partition, ids are ordered by creation
     /// time, so the first newer chunk ends the listing.
     private func page(
-        _ partition: PartitionID, after: ChunkID?, bornBefore fence: UInt32
+        _ partition: PartitionID, after: ChunkID?, createdBefore fence: UInt32
     ) async throws -> (chunks: [ChunkID], next: ChunkID?) {
         let store = self.store
         let listed = try await store.onReadThread { () throws(ChunkStoreError) in
@@ -210,8 +210,8 @@ struct ChunkSweep: Sendable {
         try checkCatalogue(since: start)
         let ranges = start.ranges.map(\.range)
         var candidates = chunks
-        let asked = Mutation.isOnForTest(.sweepAsksOneRange) ? ranges.prefix(1) : ranges[...]
-        for range in asked where !candidates.isEmpty {
+        let queried = Mutation.isOnForTest(.sweepAsksOneRange) ? ranges.prefix(1) : ranges[...]
+        for range in queried where !candidates.isEmpty {
             let response = try await sweepClient.findUnreferenced(candidates, in: range).chunks
             // Intersect, so that a faulty response cannot add chunks that were not asked about.
             candidates = candidates.filter(Set(response).contains)
