@@ -68,7 +68,7 @@ package enum CoordinatorLimits {
     /// How often a long repair pass rereads the queue.
     static let repairReloadMilliseconds: UInt64 = 30_000
     /// The pause after a repair pass, for each 1,000 rows that it could not repair.
-    static let repairRestMilliseconds = 200
+    static let repairPauseMilliseconds = 200
     /// The bucket fences (records that close a bucket being deleted) that one round processes.
     package static let fencesPerRound = 100
     /// The open multipart uploads that one round examines in one range.

@@ -39,8 +39,8 @@ extension RepairWorker {
         var rest = jobs
         // Each iteration resolves at least one node that kept another node's fragment.
         for _ in 0...replicaNodes.count where !rest.isEmpty {
-            let asked = required.filter { !outcome.failedNodes.contains($0) }
-            let responses = await probe(rest.map(\.chunk), on: asked, &outcome.failedNodes)
+            let responsive = required.filter { !outcome.failedNodes.contains($0) }
+            let responses = await probe(rest.map(\.chunk), on: responsive, &outcome.failedNodes)
             let lacking = zip(rest, responses).map { job, responses in
                 (job: job, nodes: responses.lacking(among: map.place(of: job.chunk).nodes))
             }
@@ -48,7 +48,7 @@ extension RepairWorker {
                 outcome.completed += lacking.filter(\.nodes.isEmpty).map(\.job)
             }
             var repaired: Set<UInt64> = []
-            for node in asked {
+            for node in responsive {
                 let own = lacking.filter { $0.nodes.contains(node) }.map(\.job)
                 repaired.formUnion(try await pull(own, to: node, of: replicaNodes).map(\.row))
             }

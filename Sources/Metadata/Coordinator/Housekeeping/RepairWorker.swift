@@ -97,7 +97,7 @@ struct RepairWorker: Sendable {
     private func finish(_ cursor: inout RepairCursor) {
         // Pause for each 1,000 rows left, so that a long, unrepairable queue is not read
         // constantly.
-        let pause = cursor.pass.triedCount / 1_000 * CoordinatorLimits.repairRestMilliseconds
+        let pause = cursor.pass.triedCount / 1_000 * CoordinatorLimits.repairPauseMilliseconds
         cursor = RepairCursor(
             after: cursor.nextAfter, nextAfter: cursor.nextAfter, pausedUntil: now + UInt64(pause),
             present: cursor.present.count > CoordinatorLimits.repairRowsPerPass
@@ -143,11 +143,13 @@ struct RepairWorker: Sendable {
             // `PartitionMover` copies what a moving partition has. The row is retried afterwards.
             return partition.next.isEmpty && !partition.nodes.isEmpty
         }
-        let good = await repair(RepairPass.batches(of: wanted, map: before), before, &cursor, end)
+        let repaired = await repair(
+            RepairPass.batches(of: wanted, map: before), before, &cursor, end)
         // Rows of unreferenced chunks need no confirmation. A node that joined the partition after
         // a chunk's deletion has no tombstone (record of the deletion) for it, and could never
         // report it as deleted.
-        let done = try await (jobs.filter(\.isUnreferenced) + unmoved(good, by: before)).map(\.row)
+        let done = try await (jobs.filter(\.isUnreferenced) + unmoved(repaired, by: before)).map(
+            \.row)
         guard !done.isEmpty else { return 0 }
         let result = await SystemProposal.propose(range, consensus, clocks, logger) {
             $0.repairDone.rows = done
@@ -173,7 +175,7 @@ struct RepairWorker: Sendable {
         _ batches: [[RepairJob]], _ map: ClusterState, _ cursor: inout RepairCursor, _ end: UInt64
     ) async -> [RepairJob] {
         var rest = batches
-        var good: [RepairJob] = []
+        var repaired: [RepairJob] = []
         await withTaskGroup(of: (NodeID, Outcome).self) { group in
             var running: [NodeID: Int] = [:]
             repeat {
@@ -191,7 +193,7 @@ struct RepairWorker: Sendable {
                 }
                 while let (node, outcome) = await group.next() {
                     running[node, default: 0] -= 1
-                    good += outcome.completed
+                    repaired += outcome.completed
                     cursor.present.formUnion(outcome.present)
                     cursor.failedNodes.formUnion(outcome.failedNodes)
                     cursor.noSourceCount += outcome.noSourceCount
@@ -200,7 +202,7 @@ struct RepairWorker: Sendable {
             } while now < end && !rest.isEmpty || !group.isEmpty
         }
         cursor.pass.putBack(rest.flatMap { $0 })
-        return good
+        return repaired
     }
 
     /// - Parameters:
@@ -219,16 +221,16 @@ struct RepairWorker: Sendable {
         let isReplicaNode = replicaNodes.contains(node)
         if isReplicaNode, failedNodes.contains(node) { return outcome }
         do {
-            var good = jobs
+            var repaired = jobs
             if isReplicaNode {
                 let new = jobs.filter { !present.contains($0.row) }
                 let copied = try await pull(new, to: node, of: replicaNodes)
                 outcome.present = copied.map(\.row)
                 outcome.noSourceCount = new.count - copied.count
-                good = jobs.filter { present.contains($0.row) } + copied
+                repaired = jobs.filter { present.contains($0.row) } + copied
             }
             if jobs[0].chunk.profile != nil {
-                try await completeFragments(of: good, by: map, without: failedNodes, &outcome)
+                try await completeFragments(of: repaired, by: map, without: failedNodes, &outcome)
                 return outcome
             }
             // Other replica nodes may lack the chunk too: the gateway's map may have been outdated,
@@ -237,11 +239,11 @@ struct RepairWorker: Sendable {
             let others = replicaNodes.filter { $0 != node }
             if others.contains(where: failedNodes.contains) { return outcome }
             for replicaNode in others {
-                let verified = try await pull(good, to: replicaNode, of: replicaNodes)
-                outcome.noSourceCount += good.count - verified.count
-                good = verified
+                let verified = try await pull(repaired, to: replicaNode, of: replicaNodes)
+                outcome.noSourceCount += repaired.count - verified.count
+                repaired = verified
             }
-            outcome.completed = good
+            outcome.completed = repaired
         } catch {
             if Mutation.isOnForTest(.repairForgetsFailure) { outcome.completed = jobs }
             logger.debug(
@@ -282,9 +284,9 @@ struct RepairWorker: Sendable {
         // A single chunk can fail the whole batch, so retry the chunks one by one.
         case .invalid, .corrupt, .notFound:
             guard jobs.count > 1 else { return [] }
-            var good: [RepairJob] = []
-            for job in jobs { good += try await pull([job], to: node, of: replicaNodes) }
-            return good
+            var repaired: [RepairJob] = []
+            for job in jobs { repaired += try await pull([job], to: node, of: replicaNodes) }
+            return repaired
         default: throw NodeFailure(node: node, reason: reply.status.summary(reply.detail))
         }
     }
