@@ -41,7 +41,7 @@ struct CatalogueComparison: Sendable {
         routes.on(.scrub) { call in
             // Requests a new integrity check of each replica, and does not wait for the result.
             for range in context.consensus.ranges {
-                peers.witnesses.checks.hasPassed(range, within: 0, isUrgent: true)
+                peers.witnesses.checks.requestCheck(of: range, within: 0, isUrgent: true)
             }
             call.reply(ProtoScrubReply())
         }

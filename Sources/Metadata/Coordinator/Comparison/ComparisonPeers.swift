@@ -77,7 +77,8 @@ struct ComparisonPeers: Sendable {
             // A hold pauses all background deletion.
             reply.isOnHold = !context.mirror.allowsDeletion
         case .checkWithinMs(let age):
-            reply.isChecking = witnesses.checks.hasPassed(range, within: age, isUrgent: true) == nil
+            reply.isChecking =
+                witnesses.checks.requestCheck(of: range, within: age, isUrgent: true) == nil
             reply.checkProgress = witnesses.checks.progress.load(ordering: .relaxed)
         case nil: throw WireFailure(.badRequest, "the request is of an unknown kind")
         }

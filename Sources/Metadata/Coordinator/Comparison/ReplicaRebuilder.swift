@@ -43,7 +43,7 @@ struct ReplicaRebuilder: Sendable {
                 // Request an integrity check of a snapshot that was installed without one.
                 if (context.consensus.store(of: range) as? SQLiteStore)?.takeCheckRequest() == true
                 {
-                    peers.witnesses.checks.hasPassed(range, within: 0, isUrgent: true)
+                    peers.witnesses.checks.requestCheck(of: range, within: 0, isUrgent: true)
                 }
                 let health = context.consensus.health(of: range)
                 let now = context.clocks.monotonic.milliseconds

@@ -31,8 +31,8 @@ struct SweepService: Sendable {
         reply.rangeCount = UInt32(consensus.ranges.count - 1)
         do {
             if request.hasCheckWithinMs {
-                let hasPassed = witnesses.checks.hasPassed(
-                    range, within: request.checkWithinMs, isUrgent: false)
+                let hasPassed = witnesses.checks.requestCheck(
+                    of: range, within: request.checkWithinMs, isUrgent: false)
                 if hasPassed == false { throw Unconfirmed.damaged }
                 reply.isChecked = hasPassed == true
             }

@@ -106,7 +106,7 @@ final class ChecksumController: Sendable {
             return true
         }
         if (failure as? CatalogueError)?.isDamage == true {
-            checks.hasPassed(range, within: 0, isUrgent: true)
+            checks.requestCheck(of: range, within: 0, isUrgent: true)
         }
         metadata["error"] = "\(failure)"
         context.logger.warning("cannot add page checksums; retrying", metadata: metadata)

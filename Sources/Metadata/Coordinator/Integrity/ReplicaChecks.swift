@@ -46,7 +46,7 @@ final class ReplicaChecks: Sendable {
     /// - Returns: `nil` until there is a result, so the caller polls; `false` if the check failed
     ///   or the replica is not open.
     @discardableResult
-    func hasPassed(_ range: RangeID, within age: UInt64, isUrgent: Bool) -> Bool? {
+    func requestCheck(of range: RangeID, within age: UInt64, isUrgent: Bool) -> Bool? {
         guard context.consensus.store(of: range) != nil else { return false }
         let since: Int64 = now - Int64(clamping: age)
         return update(range) { record in
@@ -65,7 +65,8 @@ final class ReplicaChecks: Sendable {
     func requireRecentPass(of range: RangeID) async throws {
         let since: Int64 = now - update(range) { $0.last?.duration ?? 0 } * Self.pauseFactor
         for _ in 0..<Self.pollsMax {
-            guard let hasPassed = hasPassed(range, within: UInt64(now - since), isUrgent: true)
+            guard
+                let hasPassed = requestCheck(of: range, within: UInt64(now - since), isUrgent: true)
             else {
                 try await context.clocks.sleep(for: Self.pollPause)
                 continue
@@ -96,7 +97,7 @@ final class ReplicaChecks: Sendable {
             guard let store = context.consensus.store(of: range) as? SQLiteStore, !store.isNew,
                 try await thread.run({ store.byteCount }) <= CatalogueLimits.checkAtOpenBytesMax
             else { continue }
-            hasPassed(range, within: 0, isUrgent: true)
+            requestCheck(of: range, within: 0, isUrgent: true)
         }
         for await _ in wakeUps.stream {
             for range in context.consensus.ranges {
