@@ -65,8 +65,8 @@ package struct ChunkService: WireService {
             $0.storedPartitions = UInt64(max(assigned, store.partitions.count))
             $0.pulls = UInt64(statistics.pulls)
             $0.pullChunks = UInt64(statistics.pullChunks)
-            $0.ownChunks = UInt64(statistics.ownChunks)
-            $0.ownBytes = UInt64(statistics.ownBytes)
+            $0.ownChunks = UInt64(statistics.localBacklogChunks)
+            $0.ownBytes = UInt64(statistics.localBacklogBytes)
             $0.receivedBytesPerS = statistics.receivedBytesPerSecond
             $0.limitBytesPerS = UInt64(statistics.limitBytesPerSecond)
             $0.allowedBytesPerS = UInt64(statistics.allowedBytesPerSecond)

@@ -19,8 +19,8 @@ package final class RepairBudget: Sendable {
         package var pulls = 0
         package var pullChunks = 0
         /// The backlog of this node's own repair, after its disk has lost copies.
-        package var ownChunks = 0
-        package var ownBytes = 0
+        package var localBacklogChunks = 0
+        package var localBacklogBytes = 0
         package var receivedBytesPerSecond: UInt64 = 0
         package var limitBytesPerSecond = 0
         /// The limit after its reduction for client load.
@@ -115,8 +115,8 @@ package final class RepairBudget: Sendable {
     /// - Parameter bytes: 0 if unknown.
     func setLocalBacklog(chunks: Int, bytes: Int) {
         count {
-            $0.ownChunks = max(0, chunks)
-            $0.ownBytes = max(0, bytes)
+            $0.localBacklogChunks = max(0, chunks)
+            $0.localBacklogBytes = max(0, bytes)
         }
     }
 

@@ -20,7 +20,8 @@ enum RepairMetrics {
                 "repair.throttled.seconds", [], Double(statistics.throttledMilliseconds) / 1000,
                 isCounter: true),
             Sample("repair.allowed.bytes.per.second", [], statistics.allowedBytesPerSecond),
-            Sample("repair.pending.chunks", [], statistics.pullChunks + statistics.ownChunks),
+            Sample(
+                "repair.pending.chunks", [], statistics.pullChunks + statistics.localBacklogChunks),
         ]
     }
 
