@@ -43,8 +43,8 @@ final class DiskMark: Sendable {
     func noteReopened() { state.withLock { $0.written = nil } }
 
     /// Records the mark that the cluster remembers for this node, from a heartbeat's response.
-    func noteReply(_ known: UInt64) {
-        state.withLock { $0.clusterMark = max($0.clusterMark ?? 0, known) }
+    func noteReply(_ clusterMark: UInt64) {
+        state.withLock { $0.clusterMark = max($0.clusterMark ?? 0, clusterMark) }
     }
 
     /// If the disk is an older copy, records in `store` that copies may be lost (*damage*), which
@@ -52,12 +52,12 @@ final class DiskMark: Sendable {
     ///
     /// - Returns: Whether this call detected a new rollback.
     func detectRollback(in store: ChunkStore) async -> Bool {
-        let known = state.withLock { state in
+        let clusterMark = state.withLock { state in
             state.clusterMark.flatMap { $0 > max(state.synced, state.recorded) ? $0 : nil }
         }
-        guard let known else { return false }
+        guard let clusterMark else { return false }
         await store.recordDamage("the disk is an older copy")
-        state.withLock { $0.recorded = known }
+        state.withLock { $0.recorded = clusterMark }
         return true
     }
 
@@ -70,13 +70,15 @@ final class DiskMark: Sendable {
         try await files.run { [self] in
             let now = state.withLock { $0 }
             let written = store.counters.chunksWritten
-            guard let known = now.clusterMark else { return false }
-            if known > now.synced {
-                guard now.recorded >= known, store.damage?.isDurable != false else { return false }
+            guard let clusterMark = now.clusterMark else { return false }
+            if clusterMark > now.synced {
+                guard now.recorded >= clusterMark, store.damage?.isDurable != false else {
+                    return false
+                }
             } else if written == now.written {
                 return false
             }
-            let next = min(max(known, now.synced), .max - 1) + 1
+            let next = min(max(clusterMark, now.synced), .max - 1) + 1
             try files.diskMark.write(next.bigEndianBytes)
             state.withLock {
                 $0.synced = next

@@ -20,7 +20,7 @@ struct MissingChunks: Sendable {
         let damage: StoreDamage?
         /// Only chunks created before this time are compared, because writes of newer ones may be
         /// in flight. Milliseconds since 1970.
-        let bornBefore: Int64
+        let createdBefore: Int64
         /// The pause after each partition.
         let pause: Duration
     }
@@ -67,7 +67,7 @@ struct MissingChunks: Sendable {
                     started == nil
                     ? StorageNodeLimits.comparisonPause : StorageNodeLimits.firstComparisonPause
                 try await complete(
-                    Round(damage: nil, bornBefore: max(old, started ?? old), pause: step))
+                    Round(damage: nil, createdBefore: max(old, started ?? old), pause: step))
             }
             let took = Duration.milliseconds(Int64(clocks.monotonic.milliseconds - begun))
             started = nil
@@ -79,7 +79,7 @@ struct MissingChunks: Sendable {
     /// meanwhile.
     private func repair(_ damage: StoreDamage) async throws {
         let before = recovered.chunks
-        try await complete(Round(damage: damage, bornBefore: .max, pause: .zero))
+        try await complete(Round(damage: damage, createdBefore: .max, pause: .zero))
         puller.budget.setLocalBacklog(chunks: 0, bytes: 0)
         // Keep reporting the damage until the census can report chunks that no node had.
         while store.damage == damage, !census.isSettled(featureVersion: gate.map.featureVersion) {
@@ -188,7 +188,7 @@ struct MissingChunks: Sendable {
                 result.unresponsive.append(other)
                 continue
             }
-            for chunk in chunks where Int64(chunk.createdSeconds) * 1000 < round.bornBefore {
+            for chunk in chunks where Int64(chunk.createdSeconds) * 1000 < round.createdBefore {
                 replicaNodes[chunk, default: []].append(other)
             }
         }

@@ -142,27 +142,28 @@ package final class StorageNode: Service {
     /// Why the cluster refused this node's heartbeats, if it did.
     private let refusal = Mutex<String?>(nil)
 
-    package init(_ configuration: Configuration, on base: Dependencies) {
+    package init(_ configuration: Configuration, on dependencies: Dependencies) {
         StorageNodeLimits.check()
         self.configuration = configuration
-        self.dependencies = base
-        gate = WriteGate(me: configuration.node, clocks: base.clocks)
+        self.dependencies = dependencies
+        gate = WriteGate(me: configuration.node, clocks: dependencies.clocks)
         repairBudget = RepairBudget(
-            bytesPerSecond: configuration.settings[.data.repairRate], clocks: base.clocks,
-            sharing: base.disk?.repairRate)
-        copySlots = CopySlots(divisor: base.memoryDivisor)
+            bytesPerSecond: configuration.settings[.data.repairRate], clocks: dependencies.clocks,
+            sharing: dependencies.disk?.repairRate)
+        copySlots = CopySlots(divisor: dependencies.memoryDivisor)
         files = NodeFiles(directory: configuration.directory)
         diskMark = DiskMark(files)
-        keyRing = KeyRingCopy(directory: configuration.directory, logger: base.logger)
-        census = CensusRequests(clocks: base.clocks)
-        scrubProgress = ScrubProgress(files, clocks: base.clocks)
+        keyRing = KeyRingCopy(directory: configuration.directory, logger: dependencies.logger)
+        census = CensusRequests(clocks: dependencies.clocks)
+        scrubProgress = ScrubProgress(files, clocks: dependencies.clocks)
         departureMarker = DepartureMarker(directory: configuration.directory)
         follower = ClusterFollower(
-            pool: base.pool, addresses: base.addresses, clocks: base.clocks, logger: base.logger,
-            seeds: base.seeds,
-            mark: HighWaterMark(directory: configuration.directory, logger: base.logger),
+            pool: dependencies.pool, addresses: dependencies.addresses, clocks: dependencies.clocks,
+            logger: dependencies.logger,
+            seeds: dependencies.seeds,
+            mark: HighWaterMark(directory: configuration.directory, logger: dependencies.logger),
             featureVersion: configuration.featureVersion)
-        base.server.incarnation.raise(to: base.pool.incarnation.value)
+        dependencies.server.incarnation.raise(to: dependencies.pool.incarnation.value)
     }
 
     /// Whether this node can serve requests: its store is open, it is registered in the cluster,
