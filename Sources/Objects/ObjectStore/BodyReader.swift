@@ -157,7 +157,7 @@ package final class BodyReader {
             !reading.avoidedNodes.contains(nodes[1])
         else { return nil }
         return PendingFetch.Hedge(
-            watch: reading.stragglers, clocks: reading.clocks,
+            monitor: reading.stragglers, clocks: reading.clocks,
             began: reading.clocks.monotonic.milliseconds
         ) { [chunks = reading.chunks] in
             let times = chunks.roundTripMilliseconds

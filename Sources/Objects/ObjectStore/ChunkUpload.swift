@@ -10,7 +10,7 @@ struct ChunkWriteContext: Sendable {
     /// The nodes on which a request has just failed.
     let avoided: AvoidedNodes
     /// Checks the timeouts of the writes in flight.
-    let watch: WriteMonitor
+    let writeMonitor: WriteMonitor
     /// Runs the timer for those checks, and tracks the slow nodes.
     let stragglers: StragglerMonitor
     let chunkClock = ChunkClock()
@@ -109,7 +109,7 @@ struct ChunkUpload {
         let fanOut = ChunkFanOut(
             of: chunk, choice: choice, clocks: writing.clocks, avoided: writing.avoided,
             slowNodes: slowNodes, roundTrips: writing.chunks.roundTripMilliseconds)
-        writing.watch.add(fanOut)
+        writing.writeMonitor.add(fanOut)
         writing.stragglers.startTimer()
         let deadline = MonotonicTime(
             milliseconds: now.milliseconds + ObjectStoreLimits.chunkWriteTimeout)
@@ -191,7 +191,7 @@ struct ChunkUpload {
         while true {
             switch try await fanOut.decision() {
             case .committed(let missing):
-                writing.watch.finish(fanOut)
+                writing.writeMonitor.finish(fanOut)
                 retryBuffer = nil
                 if chunk.profile != nil {
                     writing.counters.count { $0.codedChunks += 1 }
@@ -255,7 +255,7 @@ struct ChunkUpload {
     /// Cancels the write and deletes the copies of a chunk that will never be referenced.
     /// Idempotent.
     func discard() {
-        writing.watch.remove(fanOut)
+        writing.writeMonitor.remove(fanOut)
         fanOut.cancel()
         writing.chunks.discard([chunk], on: nodes)
     }

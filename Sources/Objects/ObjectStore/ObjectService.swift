@@ -69,7 +69,7 @@ package final class ObjectService: Sendable {
         writer = BodyWriter(
             writing: ChunkWriteContext(
                 cluster: cluster, chunks: chunks, clocks: clocks, random: random,
-                avoided: avoided, watch: writeMonitor, stragglers: stragglers),
+                avoided: avoided, writeMonitor: writeMonitor, stragglers: stragglers),
             keys: keys, load: load)
     }
 

@@ -8,7 +8,7 @@ final class PendingFetch: HedgedFetch {
     /// Makes a fetch hedged: `StragglerMonitor` abandons it if it is slow, and the reader then tries
     /// another copy.
     struct Hedge: Sendable {
-        let watch: StragglerMonitor
+        let monitor: StragglerMonitor
         let clocks: any Clocks
         let began: UInt64
         /// The round-trip time to this node or to its replacement, whichever is longer.
@@ -36,11 +36,11 @@ final class PendingFetch: HedgedFetch {
         self.hedge = hedge
         self.node = node
         self.blocks = request.blocks
-        let ticket = hedge?.watch.add(self)
+        let ticket = hedge?.monitor.add(self)
         let fetch = client.fetch(request, from: node) { [self] reply in
             if let hedge = self.hedge, let ticket {
                 let duration = hedge.clocks.monotonic.milliseconds - hedge.began
-                hedge.watch.remove(ticket, after: duration)
+                hedge.monitor.remove(ticket, after: duration)
             }
             finished(reply)
         }
@@ -55,8 +55,8 @@ final class PendingFetch: HedgedFetch {
         let limit = (usual + hedge.roundTripMilliseconds()) * ObjectStoreLimits.hedgeFactor
         guard now.milliseconds >= hedge.began + limit else { return }
         if !abandoned.exchange(true, ordering: .releasing) {
-            hedge.watch.slowNodes.noteLate(node, now: now)
-            hedge.watch.hedgeCount.add(1, ordering: .relaxed)
+            hedge.monitor.slowNodes.noteLate(node, now: now)
+            hedge.monitor.hedgeCount.add(1, ordering: .relaxed)
         }
         cancel()
     }

@@ -44,8 +44,8 @@ final class FragmentFetches: HedgedFetch {
         began = reading.clocks.monotonic.milliseconds
         state = Mutex(State(outcomes: plan.fetches.map { $0.stripes.isEmpty ? .complete : nil }))
         let clocks = reading.clocks
-        let watch = reading.stragglers
-        let ticket = watch.add(self)
+        let monitor = reading.stragglers
+        let ticket = monitor.add(self)
         for (index, receiver) in receivers.enumerated() where !receiver.fetch.stripes.isEmpty {
             let request = ChunkFetchRequest(
                 chunk: assembler.span.chunk, slot: receiver.fetch.slot,
@@ -54,7 +54,7 @@ final class FragmentFetches: HedgedFetch {
                 verifiesTags: verifiesTags
             ) { receiver.receive($0) }
             let handle = reading.chunks.fetch(request, from: receiver.fetch.node) { [self] reply in
-                if finish(index, reply, now: clocks.monotonic) { watch.remove(ticket) }
+                if finish(index, reply, now: clocks.monotonic) { monitor.remove(ticket) }
             }
             state.withLock { if $0.outcomes[index] == nil { $0.handles[index] = handle } }
         }
