@@ -51,12 +51,12 @@ struct StrayChunks: Sendable {
                 return now - since >= graceMilliseconds
             }
             let left = await clear(due)
-            if left != waitingCount { note(left) }
+            if left != waitingCount { logWaiting(left) }
             waitingCount = left
         }
     }
 
-    private func note(_ waitingCount: Int) {
+    private func logWaiting(_ waitingCount: Int) {
         guard waitingCount > 0 else { return }
         logger.info(
             "keeping stray chunks until the replica nodes have verified their copies",
