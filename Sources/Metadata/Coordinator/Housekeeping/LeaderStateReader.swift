@@ -23,7 +23,7 @@ struct LeaderStateReader: Sendable {
         let response = try await queryLeader(.with { $0.getChanges.since = state.revision })
         var newest = state
         guard newest.apply(response.changes) else {
-            throw SystemMirrorError.unanswered(
+            throw SystemMirrorError.unreadable(
                 "the system range contains a record that cannot be decoded")
         }
         return newest

@@ -67,7 +67,7 @@ struct CertificateIssuer: Sendable {
         }
         var state = known
         guard state.apply(response.changes) else {
-            throw SystemMirrorError.unanswered(
+            throw SystemMirrorError.unreadable(
                 "the system range contains a record that cannot be decoded")
         }
         if state.nodes[claim.identity.node]?.membership == .left {

@@ -69,7 +69,7 @@ final class SystemMirror: Sendable {
         let response = try ProtoSystemResponse(
             serializedBytes: try await consensus.localQuery(.system, Array(query)))
         guard response.failure == .none else {
-            throw SystemMirrorError.unanswered(response.failure.summary(response.detail))
+            throw SystemMirrorError.unreadable(response.failure.summary(response.detail))
         }
         let isApplied = shared.withLock { state in
             if state.apply(response.changes) { return true }
@@ -78,7 +78,7 @@ final class SystemMirror: Sendable {
             return false
         }
         guard isApplied else {
-            throw SystemMirrorError.unanswered(
+            throw SystemMirrorError.unreadable(
                 "the system range contains a record that cannot be decoded")
         }
         rebuildCount.store(rebuilds, ordering: .relaxed)
@@ -88,11 +88,11 @@ final class SystemMirror: Sendable {
 
 /// Why the mirror could not be refreshed. The caller logs it and retries.
 enum SystemMirrorError: Error, Equatable, CustomStringConvertible {
-    case unanswered(String)
+    case unreadable(String)
 
     var description: String {
         switch self {
-        case .unanswered(let reason): reason
+        case .unreadable(let reason): reason
         }
     }
 }
