@@ -160,7 +160,8 @@ extension GroupRunner {
     /// unless this is the only voter.
     func unrepairedDamage(now: MonotonicTime) -> String? {
         guard let suspendedAt, node.membership.voters != [node.id],
-            now.milliseconds >= suspendedAt.milliseconds + RaftHostLimits.verdictWaitMilliseconds
+            now.milliseconds >= suspendedAt.milliseconds
+                + RaftHostLimits.rebuildOrderTimeoutMilliseconds
         else { return nil }
         let health = handle.lane.health
         return health.isQuarantined ? nil : health.damage

@@ -67,7 +67,7 @@ package enum RaftHostLimits {
     /// How long a state machine that has stopped applying because of damage waits for a comparison
     /// of the replicas to order its rebuild, before the process stops. The log is not truncated
     /// meanwhile.
-    static let verdictWaitMilliseconds: UInt64 = 3_600_000
+    static let rebuildOrderTimeoutMilliseconds: UInt64 = 3_600_000
     /// When a replica is rebuilt, its old file is kept only up to this size.
     static let discardedBytesMax = 1 << 30
     /// How long the log may make no progress on a full disk before the process stops.
