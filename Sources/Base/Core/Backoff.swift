@@ -37,7 +37,8 @@ package struct Backoff: Sendable, Equatable {
         return delay
     }
 
-    /// Like ``delay(afterRetries:)``, scaled by `randomFraction` (0 up to 1), but at least ``initial``.
+    /// Like ``delay(afterRetries:)``, scaled by `randomFraction` (0 up to 1), but at least
+    /// ``initial``.
     package func fullJitter(afterRetries retries: Int, randomFraction: Double) -> Duration {
         max(initial, delay(afterRetries: retries) * randomFraction)
     }

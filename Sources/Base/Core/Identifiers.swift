@@ -128,7 +128,8 @@ package struct UploadID: Identifier128 {
 /// | partition 12 | profile 4 | creation time 32 | random 80 |
 /// ```
 ///
-/// `createdSeconds` is the creation time. It lets the sweep safely delete unreferenced chunks (decision 7).
+/// `createdSeconds` is the creation time. It lets the sweep safely delete unreferenced chunks
+/// (decision 7).
 package struct ChunkID: Identifier128 {
     package let high: UInt64
     package let low: UInt64

@@ -9,8 +9,8 @@ struct BearerToken: Sendable, CustomStringConvertible, CustomDebugStringConverti
     var description: String { "bearer token" }
     var debugDescription: String { description }
 
-    /// - Parameter lifetime: The token's lifetime. It is refreshed ``CloudLimits/refreshBefore`` before
-    ///   it expires, or halfway through a lifetime of less than twice that.
+    /// - Parameter lifetime: The token's lifetime. It is refreshed ``CloudLimits/refreshBefore``
+    ///   before it expires, or halfway through a lifetime of less than twice that.
     init?(_ text: String, lifetime: Duration, now: WallTime) {
         // The token becomes a header value, so it must not contain a line break.
         guard !text.isEmpty, text.utf8.count <= 16 << 10,

@@ -51,8 +51,9 @@ package final class AccessKeys: Sendable {
 
     /// - Parameters:
     ///   - root: The root key, if there is one.
-    ///   - secretEncryptionKeys: The keys that encrypt secrets, the current one first (`AccessKeyEncryption`). A node
-    ///     that joins by a token gets them with its certificate, and changed ones with the next.
+    ///   - secretEncryptionKeys: The keys that encrypt secrets, the current one first
+    ///     (`AccessKeyEncryption`). A node that joins by a token gets them with its certificate,
+    ///     and changed ones with the next.
     package init(
         root: (id: String, secret: String)?,
         secretEncryptionKeys: @escaping @Sendable () -> [[UInt8]]

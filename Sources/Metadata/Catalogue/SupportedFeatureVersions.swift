@@ -5,8 +5,8 @@ import SQLite
 /// store: an entry must have the same effect on every replica, even while they run different
 /// releases.
 ///
-/// The active version is part of the store's content (``CatalogueStore/featureVersion``), so all replicas
-/// switch to the next one at the same entry. To add one, see <doc:ChangingCommands>.
+/// The active version is part of the store's content (``CatalogueStore/featureVersion``), so all
+/// replicas switch to the next one at the same entry. To add one, see <doc:ChangingCommands>.
 ///
 /// - 2: a node that is marked lost while draining resumes the drain when it rejoins.
 /// - 3: the hold, timelines, backup records, garbage pins, users, documents, versions, locks, tags.

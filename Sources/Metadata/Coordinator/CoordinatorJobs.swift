@@ -39,7 +39,8 @@ struct CoordinatorJobs: Sendable {
     let paced: PacedClocks
 
     static let tickPause = Duration.milliseconds(250)
-    /// Must be shorter than the gap between ticks that ``NodeController`` treats as a process pause.
+    /// Must be shorter than the gap between ticks that ``NodeController`` treats as a process
+    /// pause.
     private static let idleTickPause = Duration.seconds(1)
 
     func start(in group: inout ThrowingTaskGroup<Void, any Error>) {

@@ -2,8 +2,8 @@ import Core
 import Synchronization
 
 /// The storage nodes on which a request of this gateway has just failed. Reads and writes prefer
-/// other nodes for ``ObjectStoreLimits/avoidanceDuration``, which bridges the time until the cluster's
-/// health state shows the failure.
+/// other nodes for ``ObjectStoreLimits/avoidanceDuration``, which bridges the time until the
+/// cluster's health state shows the failure.
 final class AvoidedNodes: Sendable {
     // Expiry times in monotonic milliseconds. At most one entry per storage node.
     private let until = Mutex<[NodeID: UInt64]>([:])

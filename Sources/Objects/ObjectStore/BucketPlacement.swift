@@ -68,8 +68,9 @@ package struct BucketPlacement: Sendable {
     }
 }
 
-/// A ``ClusterStateClient`` that also has the facts needed to limit the load on the coordinators' disks.
-/// With a plain ``ClusterStateClient``, the inline limit is the maximum and bucket ids are random.
+/// A ``ClusterStateClient`` that also has the facts needed to limit the load on the coordinators'
+/// disks. With a plain ``ClusterStateClient``, the inline limit is the maximum and bucket ids are
+/// random.
 package protocol CatalogueLoadClient: ClusterStateClient {
     /// The current limit on the encrypted size of a body that is stored in the catalogue.
     var inlineBytesMax: Int { get }

@@ -16,8 +16,8 @@ package final class ObjectService: Sendable {
     package final class Shared: Sendable {
         /// The high 64 bits of the newest upload id, so that ids ascend.
         let lastUpload = Mutex<UInt64>(0)
-        /// The ids of the buckets that this gateway created last, or is creating. Placement counts them
-        /// before the cached cluster view does.
+        /// The ids of the buckets that this gateway created last, or is creating. Placement counts
+        /// them before the cached cluster view does.
         let createdBuckets = Mutex<[BucketID]>([])
         /// Serves buckets that are being migrated from another store. Set by the module
         /// `Migration`, and read only for buckets that have or had a migration.

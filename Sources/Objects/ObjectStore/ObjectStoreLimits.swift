@@ -87,7 +87,8 @@ package enum ObjectStoreLimits {
     static let lingeringWritesMax = 16
     /// How long it is remembered that a node was late.
     static let slowHistory: UInt64 = 15_000
-    /// Replaces ``avoidanceDuration`` for a node that stays slow: each retry of it delays a few requests.
+    /// Replaces ``avoidanceDuration`` for a node that stays slow: each retry of it delays a few
+    /// requests.
     static let longAvoidanceDuration: UInt64 = 10_000
     /// A copy is abandoned if its window stays closed this long while a quorum makes progress.
     package static let writeStallTimeout: UInt64 = 3_000
@@ -131,7 +132,8 @@ package enum ObjectStoreLimits {
     /// The largest reservation that counts as small: that of a 128 KiB body.
     package static let smallStreamBytesMax = 256 << 10
     /// The most requests in each of the two memory queues. Each one's client may already have sent
-    /// about 100 KiB. Further requests get SlowDown at once, and queued ones after ``memoryWaitTimeout``.
+    /// about 100 KiB. Further requests get SlowDown at once, and queued ones after
+    /// ``memoryWaitTimeout``.
     package static var memoryWaitersMax: Int { ProcessOverrides.limit(128, tight: 1) }
     package static let memoryWaitTimeout: UInt64 = 5_000
     /// The memory reserved for one upload. The module page derives these sizes under "Memory".

@@ -5,8 +5,8 @@ import Synchronization
 /// One fetch of blocks from one node, as a future. It starts when it is created, so that a reader
 /// can prefetch, and its reply can be taken once.
 final class PendingFetch: HedgedFetch {
-    /// Makes a fetch hedged: `StragglerMonitor` abandons it if it is slow, and the reader then tries
-    /// another copy.
+    /// Makes a fetch hedged: `StragglerMonitor` abandons it if it is slow, and the reader then
+    /// tries another copy.
     struct Hedge: Sendable {
         let monitor: StragglerMonitor
         let clocks: any Clocks

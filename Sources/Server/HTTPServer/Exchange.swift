@@ -182,8 +182,8 @@ package final class Exchange: @unchecked Sendable {
     /// Sends the response. Call it once.
     ///
     /// - Throws: If the connection broke, the object's bytes could not be read to the end, or the
-    ///   operation failed after its 200 began (``FailedAfterResponseBegan``). The caller must then close
-    ///   the connection.
+    ///   operation failed after its 200 began (``FailedAfterResponseBegan``). The caller must then
+    ///   close the connection.
     package func send(_ reply: Reply) async throws {
         precondition(!hasResponded, "a request has one answer")
         hasResponded = true

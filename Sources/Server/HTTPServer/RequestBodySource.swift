@@ -63,8 +63,8 @@ package final class RequestBodySource: ByteSource {
 extension Exchange {
     /// Reads and verifies a whole small body, such as an XML or JSON document.
     ///
-    /// - Parameter checksumCoversBody: Whether a checksum header covers this body, and not the object that
-    ///   the request completes.
+    /// - Parameter checksumCoversBody: Whether a checksum header covers this body, and not the
+    ///   object that the request completes.
     /// - Parameter reserve: Called with the body's maximum size, before any of it is read.
     package func collect(
         _ proof: SigV4Proof, bytesMax: Int, checksumCoversBody: Bool = true,

@@ -174,8 +174,8 @@ package final class SimulatedTime: @unchecked Sendable {
         afterDiskJob = nil
     }
 
-    /// Whether a limit (see `ProcessOverrides.limit`) takes its tight value in this run. An eighth to
-    /// three quarters of the limits do, on all nodes and for the whole run.
+    /// Whether a limit (see `ProcessOverrides.limit`) takes its tight value in this run. An eighth
+    /// to three quarters of the limits do, on all nodes and for the whole run.
     func isTight(_ limit: StaticString) -> Bool {
         let hash = limit.withUTF8Buffer { self.hash($0) }
         if tightened.contains(hash) { return true }

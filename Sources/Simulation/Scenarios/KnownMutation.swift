@@ -85,8 +85,8 @@ import Core
             "versions": [.expiryUnconditional],
         ]
 
-        /// Detected by a store's crash tests, which cut the power at any time and keep any subset of
-        /// the unsynced writes.
+        /// Detected by a store's crash tests, which cut the power at any time and keep any subset
+        /// of the unsynced writes.
         package enum Crashes {
             package static let raftLog: [Mutation] = [.rollUnsynced, .loseLastLogRecord]
             package static let chunkStore: [Mutation] = [

@@ -146,10 +146,10 @@ import Testing
         while service.budget.waiterCount == 0 { await Task.yield() }
         fixture.clocks.advance(by: ObjectStoreLimits.memoryWaitTimeout)
         service.tick()
-        await #expect(
-            throws: ObjectStoreError.slowDown(
-                "all memory for requests is in use: see GATEWAY_MEMORY")
-        ) { try await third.value }
+        await #expect(throws: ObjectStoreError.slowDown(.memoryInUse)) { try await third.value }
+        #expect(
+            "\(SlowDownCause.memoryInUse)"
+                == "all memory for requests is in use: see GATEWAY_MEMORY")
         let bytes = try await StoreFixture.bytes(of: try #require(second))
         #expect(bytes.count == length)
         held = nil

@@ -7,8 +7,8 @@ import Testing
     /// Simulation rarely or never detects these mutations, mostly because a second defence masks
     /// them. Each must make a test of its own module fail.
     @Suite(.serialized) struct RareMutationTests {
-        /// The test runs in its own process, which is killed at the first failure, because a mutation
-        /// may make it crash or hang.
+        /// The test runs in its own process, which is killed at the first failure, because a
+        /// mutation may make it crash or hang.
         @Test(arguments: Mutation.allCases.filter { KnownMutation.unitTests[$0] != nil })
         func `a mutation fails its unit test`(mutation: Mutation) throws {
             let (process, pipe) = (Process(), Pipe())

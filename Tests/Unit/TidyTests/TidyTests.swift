@@ -12,7 +12,8 @@ import Testing
     static let fileLinesMax = 500
     static let functionLinesMax = 70
     /// Code that only assembles components, or that is one exhaustive `switch`, reads best in one
-    /// piece. Splitting it takes helpers with many arguments, or a `default` that hides an omission.
+    /// piece. Splitting it takes helpers with many arguments, or a `default` that hides an
+    /// omission.
     static let exemptFromFunctionLimit = [
         "Sources/Program/NodeAssembly/", "Sources/Server/Gateway/Gateway.swift",
         "Sources/Server/AdminServer/AdminContext.swift",
@@ -20,6 +21,8 @@ import Testing
         "Sources/Storage/StorageNode/StorageNode.swift",
         "Sources/Program/NodeConfiguration/NodeConfiguration+Load.swift",
         "Sources/Server/Gateway/S3/S3Handler+Dispatch.swift",
+        "Sources/Simulation/Cluster/SimulatedProcess+Roles.swift",
+        "Sources/Simulation/Scenarios/FaultPlanner.swift",
     ]
 
     /// Checks every line of Swift below the folders.

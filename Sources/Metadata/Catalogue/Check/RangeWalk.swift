@@ -8,7 +8,8 @@ import SQLite
 /// on theirs. With a scope, it describes the uploads and versions of one bucket instead of bodies.
 ///
 /// Each page sees one committed state. A walk sees every version that exists throughout it, also
-/// one that moves between `heads` and `versions`: the cursor has its ``StoredVersion/sortPosition``.
+/// one that moves between `heads` and `versions`: the cursor has its
+/// ``StoredVersion/sortPosition``.
 struct RangeWalk {
     private let connection: SQLiteConnection
     private let table: VersionTable

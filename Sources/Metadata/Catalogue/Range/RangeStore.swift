@@ -12,8 +12,8 @@ package final class RangeStore: SQLiteStore, @unchecked Sendable {
 
     /// Opens the range's file, or creates it.
     ///
-    /// - Parameter supportedVersions: The feature versions that the binary supports. Simulations pass those of
-    ///   another release.
+    /// - Parameter supportedVersions: The feature versions that the binary supports. Simulations
+    ///   pass those of another release.
     /// - Throws: ``CatalogueError`` of each kind but `gap`.
     package static func open(
         path: String, range: RangeID, supportedVersions: SupportedFeatureVersions = .current,

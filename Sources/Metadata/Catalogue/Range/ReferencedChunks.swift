@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import SQLite
 
-/// The table `referencedChunksTable`, which lists every chunk that an object, a part or the garbage queue of the
+/// The table `named`, which lists every chunk that an object, a part or the garbage queue of the
 /// range references. The sweep uses it to decide whether a chunk on a storage node is still in use.
 ///
 /// A chunk is added by the command that first references it, and removed by the command that

@@ -2,8 +2,8 @@ import ClusterView
 import Core
 
 /// Decides when a change of `REPAIR_DELAY`, the time without a heartbeat after which a node is
-/// marked lost, takes effect (decision 16). Pure. ``NodeController`` creates one for each term that it
-/// leads.
+/// marked lost, takes effect (decision 16). Pure. ``NodeController`` creates one for each term that
+/// it leads.
 package struct RepairDelayPlan: Sendable {
     private var delay: Int64 = 0
     /// When this leader first saw the current delay.

@@ -19,8 +19,8 @@ final class SystemMirror: Sendable {
     private let shared = Mutex(ClusterState())
     private let rebuildCount = Atomic<UInt64>(0)
 
-    /// - Parameter leaderState: Returns the state that this node has received by watching the system
-    ///   range's leader.
+    /// - Parameter leaderState: Returns the state that this node has received by watching the
+    ///   system range's leader.
     init(
         consensus: any Consensus, addresses: AddressBook, clocks: any Clocks,
         leaderState: @escaping @Sendable () -> ClusterState

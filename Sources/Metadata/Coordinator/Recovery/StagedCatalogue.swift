@@ -62,8 +62,9 @@ struct StagedCatalogue {
         }
     }
 
-    /// Replays as much of the log as possible. Use it instead of `replayExactly` as the last resort,
-    /// once no lossless repair has worked and the store is a salvaged file or an older copy.
+    /// Replays as much of the log as possible. Use it instead of `replayExactly` as the last
+    /// resort, once no lossless repair has worked and the store is a salvaged file or an older
+    /// copy.
     ///
     /// If the log begins after the store's applied index, the entries in between are lost. The
     /// later ones may hold acknowledged writes, so they are still applied, renumbered to follow the

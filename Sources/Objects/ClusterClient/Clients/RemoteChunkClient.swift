@@ -7,8 +7,8 @@ import ObjectStore
 import Synchronization
 import Wire
 
-/// Implements ``ChunkClient`` over the node protocol. It uses callbacks, so that a small object needs
-/// no task.
+/// Implements ``ChunkClient`` over the node protocol. It uses callbacks, so that a small object
+/// needs no task.
 package final class RemoteChunkClient: ChunkClient {
     private let pool: WirePool
     private let clocks: any Clocks

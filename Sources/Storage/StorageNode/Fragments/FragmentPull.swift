@@ -177,8 +177,8 @@ struct FragmentPull: Sendable {
         }
     }
 
-    /// Replaces the good local fragment of another slot, `held`, once that slot's owner or substitute
-    /// has read its own back.
+    /// Replaces the good local fragment of another slot, `held`, once that slot's owner or
+    /// substitute has read its own back.
     private mutating func exchange(_ held: Int) async -> Outcome {
         guard puller.slots.fragmentExchanges.begin(chunk) else { return .unreachable(me) }
         defer { puller.slots.fragmentExchanges.end(chunk) }

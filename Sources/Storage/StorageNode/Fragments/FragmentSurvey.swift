@@ -127,10 +127,10 @@ struct FragmentSurvey: Sendable {
         return isDuplicate ? .unreachable(owner) : .present
     }
 
-    /// Returns a *substitute*: a node that holds slot `held` in place of its owner, and on which this
-    /// node may rely for that slot. A node relies only on nodes before it in a strict order, so
-    /// that two nodes with the same slot never both overwrite it: nodes that stay in the partition
-    /// come before a move's destinations, then lower slots before higher ones.
+    /// Returns a *substitute*: a node that holds slot `held` in place of its owner, and on which
+    /// this node may rely for that slot. A node relies only on nodes before it in a strict order,
+    /// so that two nodes with the same slot never both overwrite it: nodes that stay in the
+    /// partition come before a move's destinations, then lower slots before higher ones.
     func substitute(of held: Int) -> NodeID? {
         (owners.filter(place.nodes.contains) + place.destinations).prefix { $0 != me }
             .first { $0 != owners[held] && holdings[$0] == .slot(held) }
