@@ -34,6 +34,6 @@
 #else
     extension Mutation {
         @inlinable
-        package static func isOn(_ mutation: Mutation) -> Bool { false }
+        package static func isOnForTest(_ mutation: Mutation) -> Bool { false }
     }
 #endif
