@@ -174,7 +174,7 @@ class Manual(unittest.TestCase):
         """the tables of detectors, which only the mutation build compiles, name every mutation"""
         cases = re.findall(r'case (\w+) =\s+"', read(ROOT / "Sources/Base/Core/Mutation.swift"))
         tables = "".join(map(read, (ROOT / "Sources/Simulation/Scenarios").glob("KnownMutation*.swift")))
-        self.assertEqual(set(cases) - set(re.findall(r"\.(\w+)", tables)), {"leavesUnasked"})
+        self.assertEqual(set(cases) - set(re.findall(r"\.(\w+)", tables)), set())
 
 
 class Checks(unittest.TestCase):
