@@ -35,10 +35,17 @@ package enum Limits {
 
     /// Relations between limits. Run once at start-up and once in a test.
     package static func check() {
-        precondition(chunkBytesMax % blockBytes == 0, "a full chunk is whole blocks")
-        precondition(inlineBytesMax <= encryptedBlockBytes, "an inline object is one block")
-        precondition(partBytesMin <= partBytesMax, "parts have a size")
-        precondition(partBytesMax <= objectBytesMax, "a part fits an object")
+        precondition(
+            chunkBytesMax % blockBytes == 0,
+            "the chunk size limit must be a multiple of the block size")
+        precondition(
+            inlineBytesMax <= encryptedBlockBytes,
+            "an inline object must fit in one encrypted block")
+        precondition(
+            partBytesMin <= partBytesMax, "the minimum part size must not exceed the maximum")
+        precondition(
+            partBytesMax <= objectBytesMax,
+            "the part size limit must not exceed the object size limit")
     }
 
     /// The encrypted size of `plainBytes` bytes of plaintext. A partial block also carries a tag.

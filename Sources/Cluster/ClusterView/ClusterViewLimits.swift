@@ -66,14 +66,19 @@ package enum ClusterViewLimits {
     /// Run once at start-up and once in a test.
     package static func check() {
         precondition(
-            watchDeadline > .milliseconds(Int64(watchWaitMilliseconds)), "a watch may wait")
+            watchDeadline > .milliseconds(Int64(watchWaitMilliseconds)),
+            "the watch deadline must exceed the time that the leader may hold a watch")
         precondition(
             staleAfterMilliseconds > UInt64(watchDeadline.nanoseconds / 1_000_000) + 1_000,
-            "one lost watch does not make a view stale")
+            "the staleness threshold must exceed the watch deadline by more than 1 s")
         precondition(
             shutdownNoticePause < .milliseconds(shutdownNoticeMilliseconds),
-            "a goodbye is tried again")
-        precondition(retryBackoff.initial <= retryBackoff.maximum, "retries slow down")
-        precondition(enrolmentBackoff.initial <= enrolmentBackoff.maximum, "asking slows down")
+            "the shutdown notice timeout must allow a retry")
+        precondition(
+            retryBackoff.initial <= retryBackoff.maximum,
+            "the initial retry backoff must not exceed the maximum")
+        precondition(
+            enrolmentBackoff.initial <= enrolmentBackoff.maximum,
+            "the initial enrolment backoff must not exceed the maximum")
     }
 }

@@ -27,18 +27,20 @@ package enum PlacementLimits {
 
     package static func check() {
         precondition(
-            Limits.replicationFactorMax <= Limits.nodeCountMax, "copies live on distinct nodes")
-        precondition(Limits.nodeCountMax < UInt16.max, "node indices fit 16 bits")
+            Limits.replicationFactorMax <= Limits.nodeCountMax,
+            "the maximum replication factor must not exceed the node limit")
+        precondition(Limits.nodeCountMax < UInt16.max, "node indices must fit in 16 bits")
         precondition(
             PartitionID.count * Limits.replicationFactorMax <= Int.max / weightMax
                 / Limits.nodeCountMax,
-            "shares are computed in 63 bits: see Quota")
-        precondition(overloadFactor > 1, "a node can carry its own share")
+            "the products that compute shares must fit in 63 bits: see Quota")
+        precondition(
+            overloadFactor > 1, "the overload factor must let a node hold more than its share")
         precondition(
             acceptPercent < shedTargetPercent && shedTargetPercent < sheddingPercent,
-            "who was relieved takes nothing back at once")
+            "the shed target must lie between the accept and shedding thresholds")
         precondition(
             sheddingPercent - shedTargetPercent > slackPercent && fairSlackPercent > slackPercent,
-            "what is to be shed is more than what moves nothing by itself")
+            "the shedding margin and the fair-share slack must exceed the rebalance slack")
     }
 }

@@ -51,10 +51,19 @@ package enum CloudLimits {
 
     /// Asserts the relations between the limits. A test calls it.
     package static func check() {
-        precondition(callTime * 2 <= roundTime, "a round holds a token and a page")
-        precondition(metadataTime * metadataTries < roundTime, "metadata leaves time for the list")
-        precondition(awsPageSize <= 1000 && gcpPageSize <= 500, "what the clouds allow")
-        precondition(gcpPageSize * pagesMax >= instancesMax, "pages suffice for all instances")
-        precondition(secretBytesMax * 2 <= pageBytesMax, "a secret in JSON fits a reply")
+        precondition(
+            callTime * 2 <= roundTime, "a round must have time for two calls: a token and a page")
+        precondition(
+            metadataTime * metadataTries < roundTime,
+            "all attempts at a metadata call must take less time than a round")
+        precondition(
+            awsPageSize <= 1000 && gcpPageSize <= 500,
+            "page sizes must not exceed the limits of EC2 and Compute Engine")
+        precondition(
+            gcpPageSize * pagesMax >= instancesMax,
+            "the page limit must allow listing the maximum number of instances")
+        precondition(
+            secretBytesMax * 2 <= pageBytesMax,
+            "twice the secret size limit must fit in a page, to allow for JSON encoding")
     }
 }

@@ -13,15 +13,18 @@ package enum DiscoveryLimits {
 
     /// Calls to an API with a quota, in any 60 s.
     package static let callsPerMinuteMax = 10
-    /// The pause between two rounds of such a source, per call, while its result has changed
-    /// recently.
+    /// The pause after a successful round of a source with a quota, if its result has changed
+    /// within ``settlingTime``. It is multiplied by the number of API calls that the round took (at
+    /// least one), and then lengthened by ``jitter``.
     package static let unsettledPause = Duration.seconds(6)
     /// The same pause once its result has been unchanged for ``settlingTime``.
     package static let settledPause = Duration.seconds(60)
     package static let settlingTime = Duration.seconds(300)
     /// Random jitter lengthens a pause by up to this fraction.
     package static let jitter = 0.25
-    /// The pause between two rounds of a source without a quota, such as DNS.
+    /// The pause after a successful round of a source that costs network traffic but has no quota
+    /// (``DiscoveryCost/packets``), such as DNS. It is fixed: neither the number of calls nor
+    /// jitter lengthens it.
     package static let packetsPause = Duration.seconds(1)
     /// The backoff after errors, used with full jitter.
     package static let backoff = Backoff(from: .seconds(1), to: .seconds(60))
@@ -64,12 +67,17 @@ package enum DiscoveryLimits {
     /// Asserts the relations between the limits. A test runs it.
     package static func check() {
         precondition(
-            unsettledPause * callsPerMinuteMax >= .seconds(60), "the pace keeps the budget")
-        precondition(backoff.initial <= backoff.maximum, "a back-off grows")
+            unsettledPause * callsPerMinuteMax >= .seconds(60),
+            "the pause per API call must keep the rate within the per-minute limit")
         precondition(
-            dnsQueryTimeout * dnsServersMax < dnsLookupTimeout, "every server is asked once in time"
+            backoff.initial <= backoff.maximum, "the initial backoff must not exceed the maximum")
+        precondition(
+            dnsQueryTimeout * dnsServersMax < dnsLookupTimeout,
+            "the DNS lookup timeout must allow one query to every server"
         )
-        precondition(dnsTTLMin < dnsTTLMax, "bounds have a room")
-        precondition(dnsDatagramBytes <= dnsMessageBytesMax, "a datagram is a message")
+        precondition(dnsTTLMin < dnsTTLMax, "the minimum DNS TTL must be below the maximum")
+        precondition(
+            dnsDatagramBytes <= dnsMessageBytesMax,
+            "the DNS datagram limit must not exceed the message limit")
     }
 }

@@ -132,12 +132,19 @@ package enum CatalogueLimits {
 
     package static func check() {
         precondition(
-            Limits.partBytesMax / Limits.chunkBytesMax <= chunksPerBodyMax, "a part fits one body")
+            Limits.partBytesMax / Limits.chunkBytesMax <= chunksPerBodyMax,
+            "the chunks of the largest part must fit in one body")
         precondition(
-            Limits.inlineBytesMax > bodyInHeadBytesMax, "listings do not read inline bodies")
-        precondition(ledgerCommandsMax > Int(ledgerBlock) * 2, "pruning works in blocks")
+            Limits.inlineBytesMax > bodyInHeadBytesMax,
+            "the limit on a body in the head's row must be below the inline object limit")
         precondition(
-            chunksPerGarbageRowMax <= chunksPerGarbageResponseMax, "an answer holds a whole row")
-        precondition(nodeRowsMax >= Limits.nodeCountMax, "every living node has a row")
+            ledgerCommandsMax > Int(ledgerBlock) * 2,
+            "the ledger must hold more than two pruning intervals of commands")
+        precondition(
+            chunksPerGarbageRowMax <= chunksPerGarbageResponseMax,
+            "a garbage queue row must fit in one response")
+        precondition(
+            nodeRowsMax >= Limits.nodeCountMax,
+            "the node row limit must be at least the cluster's node limit")
     }
 }

@@ -93,17 +93,26 @@ package enum CoordinatorLimits {
     /// Asserts the relations between the limits. Runs at startup and in a test.
     package static func check() {
         precondition(
-            movesMax * 4 <= PartitionID.count, "most partitions take new chunks while some move")
-        precondition(movesPerNodeMax <= movesMax, "a node moves no more than the cluster")
-        precondition(pullsPerDestinationMax < movesMax, "one slow node does not take all pulls")
+            movesMax * 4 <= PartitionID.count,
+            "at most a quarter of the partitions may move at a time")
         precondition(
-            failingMilliseconds < deferralMilliseconds, "what fails is put off longer than it tries"
+            movesPerNodeMax <= movesMax,
+            "the move limit per node must not exceed the cluster's move limit")
+        precondition(
+            pullsPerDestinationMax < movesMax,
+            "the pull limit per destination must be below the cluster's move limit")
+        precondition(
+            failingMilliseconds < deferralMilliseconds,
+            "a failing move must be deferred for longer than it is retried"
         )
         precondition(
-            enrolmentQueryTime * 2 < WireLimits.enrolmentTimeout, "a joining node hears the answer")
-        precondition(foundersMax >= VoterPlan.votersMax, "all voters may be founders")
+            enrolmentQueryTime * 2 < WireLimits.enrolmentTimeout,
+            "two catalogue queries must take less time than the enrolment timeout")
+        precondition(
+            foundersMax >= VoterPlan.votersMax,
+            "the limit on founding coordinators must be at least the voter limit")
         precondition(
             rangeCountMax + 1 <= RaftLogLimits.groupCountMax,
-            "the log takes every range, and the system range")
+            "the Raft log's group limit must cover every range plus the system range")
     }
 }

@@ -25,21 +25,26 @@ package enum RaftLogLimits {
 
     /// Traps if the limits are inconsistent. Run once at start-up and once in a test.
     package static func check() {
-        precondition(segmentBytes >= segmentBytesMin, "the usual segment is allowed")
-        precondition(segmentBytes <= segmentBytesMax, "the usual segment is allowed")
-        precondition(segmentBytes % RecordHeader.alignment == 0, "records are aligned")
+        precondition(
+            segmentBytes >= segmentBytesMin, "the default segment size must be at least the minimum"
+        )
+        precondition(
+            segmentBytes <= segmentBytesMax, "the default segment size must not exceed the maximum")
+        precondition(
+            segmentBytes % RecordHeader.alignment == 0,
+            "the segment size must be a multiple of the record alignment")
         precondition(
             itemBytesMax(segmentBytes: smallDiskSegmentBytes) >= RaftLimits.commandBytesMax + 64,
-            "every command fits a segment")
+            "the largest command must fit in a small-disk segment")
         precondition(
             reserveBytes(segmentBytes: segmentBytesMin) * 2 <= segmentBytesMin,
-            "entries have room in any segment")
+            "the reserve must not exceed half of the smallest segment")
         precondition(
             reserveBytes(segmentBytes: smallDiskSegmentBytes) >= groupCountMax * markRecordBytesMax,
-            "every group can say on a full disk what it needs no more")
+            "a segment's reserve must hold one compaction mark for every group")
         precondition(
             groupCountMax * stateBytesMax < smallDiskSegmentBytes / 2,
-            "the groups' states fit a segment")
+            "the states of all groups must fit in half of a small-disk segment")
     }
 
     /// Space at the end of a segment that entries may not use. It lets marks, which free older

@@ -153,26 +153,35 @@ package enum ObjectStoreLimits {
         precondition(fetchBlocksLowMemory >= 1 && fetchBlocksLowMemory <= fetchBlocksMax)
         precondition(
             Limits.chunkBytesMax % (fetchBlocksMax * Limits.blockBytes) == 0,
-            "fetches divide a chunk")
+            "the chunk size limit must be a multiple of the fetch size")
         precondition(
             Limits.chunkBytesMax % (sendBlocksMax * Limits.blockBytes) == 0,
-            "pieces divide a chunk")
+            "the chunk size limit must be a multiple of the send piece size")
         precondition(
             sendBlocksMax * Limits.encryptedBlockBytes <= retryBufferBytesMax,
-            "the first piece of a chunk can be sent again")
+            "the first piece of a chunk must fit in the retry buffer")
         precondition(
             chunkBytesMin >= sendBlocksMax * Limits.blockBytes
-                && Limits.chunkBytesMax % chunkBytesMin == 0, "a chunk holds its first piece")
-        precondition(chunkWriteTarget * 10 <= chunkWriteTimeout, "a client may slow down meanwhile")
-        precondition(readRoundsMax >= 2, "holders are asked before all other nodes, and after")
-        precondition(fetchTimeout < copySearchTimeout, "one silent node does not end a search")
+                && Limits.chunkBytesMax % chunkBytesMin == 0,
+            "the minimum chunk size must hold one piece and divide the maximum chunk size")
+        precondition(
+            chunkWriteTarget * 10 <= chunkWriteTimeout,
+            "the chunk write timeout must be at least ten times the target duration")
+        precondition(
+            readRoundsMax >= 2,
+            "a read needs two rounds, to try replica nodes before and after other nodes")
+        precondition(
+            fetchTimeout < copySearchTimeout,
+            "the fetch timeout must be shorter than the copy search timeout")
         precondition(
             OwnerRecord.bytesMax <= Limits.ownerRecordBytesMax,
-            "storage nodes of every release accept the longest owner record")
+            "the longest owner record must fit the limit of storage nodes of every release")
         precondition(writeGrace < writeStallTimeout && writeStallTimeout < writeAckTimeout)
         precondition(stragglerWait < writeGrace && windowWait < writeStallTimeout)
         precondition(memoryBytesMax >= 32 * max(putStreamBytes, getStreamBytes))
         precondition(smallStreamBytesMin <= smallStreamBytesMax)
-        precondition(smallStreamBytesMax < getStreamBytesLowMemory, "no stream is small")
+        precondition(
+            smallStreamBytesMax < getStreamBytesLowMemory,
+            "a streaming GET must reserve more memory than a small request")
     }
 }

@@ -41,9 +41,17 @@ package enum S3Limits {
     /// Asserts the relations between the limits. It runs at start-up and in a test.
     package static func check() {
         Limits.check()
-        precondition(userMetadataBytesMax < headerBytesMax, "metadata travels in headers")
-        precondition(Limits.partCountMax * 150 <= xmlBytesMax, "a list of all parts fits")
-        precondition(deleteCountMax * Limits.objectKeyBytesMax < xmlBytesMax, "keys fit")
-        precondition(chunkLineBytesMax < trailerBytesMax, "a trailer is more than a line")
+        precondition(
+            userMetadataBytesMax < headerBytesMax,
+            "the user metadata limit must be below the header limit")
+        precondition(
+            Limits.partCountMax * 150 <= xmlBytesMax,
+            "a list of all parts must fit in the XML body limit")
+        precondition(
+            deleteCountMax * Limits.objectKeyBytesMax < xmlBytesMax,
+            "the keys of one DeleteObjects must fit in the XML body limit")
+        precondition(
+            chunkLineBytesMax < trailerBytesMax,
+            "the chunk line limit must be below the trailer limit")
     }
 }

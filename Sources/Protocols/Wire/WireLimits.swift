@@ -101,24 +101,35 @@ package enum WireLimits {
 
     /// Asserts the relations between the limits. Runs once at start-up and once in a test.
     package static func check() {
-        precondition(dataFrameBytesMax <= streamWindowBytes, "a window takes a frame")
-        precondition(streamWindowBytes <= connectionWindowBytes, "a connection takes a stream")
-        precondition(helloBytesMax <= messageBytesMax, "a hello is a small message")
-        precondition(queuedBytesHigh <= queuedBytesMax, "a writer waits before it is cut off")
-        precondition(pumpBytesMax <= socketBytesMax, "pumping alone never counts as overload")
         precondition(
-            lookupTimeout < WireSettings().connectTimeout, "a connection outlives its lookup")
+            dataFrameBytesMax <= streamWindowBytes, "a DATA frame must fit in the stream window")
         precondition(
-            enrolmentsMax <= nodeConnectionsMax, "nodes have room beside those that join")
+            streamWindowBytes <= connectionWindowBytes,
+            "the stream window must not exceed the connection window")
+        precondition(
+            helloBytesMax <= messageBytesMax, "the HELLO limit must not exceed the message limit")
+        precondition(
+            queuedBytesHigh <= queuedBytesMax,
+            "the send queue's high-water mark must not exceed its limit")
+        precondition(
+            pumpBytesMax <= socketBytesMax,
+            "one flush must not exceed the socket's overload threshold")
+        precondition(
+            lookupTimeout < WireSettings().connectTimeout,
+            "the DNS lookup timeout must be shorter than the connect timeout")
+        precondition(
+            enrolmentsMax <= nodeConnectionsMax,
+            "the enrolment limit must not exceed the node connection limit")
         precondition(
             renewalDelayMax < ClusterAuthority.lifetime / 2,
-            "operators are told before the certificate ends")
+            "an overdue renewal must be reported within half the certificate lifetime")
         precondition(
-            messageBytesMax <= messageBytesInFlightMax, "a connection takes the largest message")
+            messageBytesMax <= messageBytesInFlightMax,
+            "the largest message must fit in a connection's in-flight limit")
         precondition(
             Int(callsPerConnectionMax) + pendingCallsMax < Int(UInt32.max),
-            "calls that waited for a connection have numbers")
+            "the stream ids of all calls, including pending ones, must fit in 32 bits")
         precondition(
-            Limits.inlineBytesMax <= messageBytesMax, "an inline object travels in a message")
+            Limits.inlineBytesMax <= messageBytesMax, "an inline object must fit in one message")
     }
 }

@@ -51,16 +51,17 @@ package enum GatewayLimits {
         ThrottleLimits.check()
         precondition(
             HTTPLimits.decoderHeaderBytesMax >= S3Limits.headerBytesMax + S3Limits.targetBytesMax,
-            "S3's error is sent, not the decoder's")
+            "the HTTP decoder's header limit must cover the S3 header and target limits")
         precondition(AdminOperation.defaultBodyBytesMax <= S3Limits.xmlBytesMax)
         precondition(
             6 * PolicyLimits.keyBytesMax < AdminOperation.defaultBodyBytesMax,
-            "any key policy can be sent")
+            "the largest key policy, fully escaped, must fit in an admin request body")
         precondition(HTTPLimits.stallCheckInterval < HTTPLimits.stallTimeout)
         precondition(
-            keepAliveInterval * 3 < HTTPLimits.stallTimeout, "we do as we expect of clients")
+            keepAliveInterval * 3 < HTTPLimits.stallTimeout,
+            "three keep-alive intervals must be shorter than the stall timeout")
         precondition(
             keepAliveInterval > .milliseconds(ObjectStoreLimits.catalogueTimeout) + .seconds(2),
-            "an outage of the catalogue is known before an answer begins")
+            "the keep-alive interval must exceed the catalogue timeout by more than 2 s")
     }
 }

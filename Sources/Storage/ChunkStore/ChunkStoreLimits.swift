@@ -122,19 +122,35 @@ package enum ChunkStoreLimits {
 
     /// Asserts the relations between limits. Runs at startup and in a test.
     package static func check() {
-        precondition(extentHeaderBytesMax <= alignment, "a header is read in one page")
+        precondition(extentHeaderBytesMax <= alignment, "an extent header must fit in one page")
         precondition(
-            segmentBytesMin >= segmentHeaderBytes + extentBytesMax, "a segment holds any chunk")
-        precondition(segmentBytesMin % alignment == 0, "segments are whole pages")
-        precondition(writeWindowBytes % alignment == 0, "windows are whole pages")
-        precondition(writeWindowsKeptMax <= writeWindowsMax, "what is kept was in use")
-        precondition(recentCountFlush < recentCountMax, "the index has time to follow")
-        precondition(smallBytesMax * 16 <= waitingImageBytesMax, "a group is more than one")
-        precondition(tombstoneFileBytes % TombstoneRecord.byteCount == 0, "whole tombstones")
+            segmentBytesMin >= segmentHeaderBytes + extentBytesMax,
+            "the smallest segment must hold its header and the largest extent")
+        precondition(
+            segmentBytesMin % alignment == 0,
+            "the minimum segment size must be a multiple of the page size")
+        precondition(
+            writeWindowBytes % alignment == 0,
+            "the write window size must be a multiple of the page size")
+        precondition(
+            writeWindowsKeptMax <= writeWindowsMax,
+            "the window buffers kept for reuse must not exceed the limit on large writes")
+        precondition(
+            recentCountFlush < recentCountMax,
+            "the index flush threshold must be below the count that blocks writers")
+        precondition(
+            smallBytesMax * 16 <= waitingImageBytesMax,
+            "the memory for uncommitted small writes must hold 16 small chunks")
+        precondition(
+            tombstoneFileBytes % TombstoneRecord.byteCount == 0,
+            "the tombstone file size must be a multiple of the record size")
         precondition(
             deleteCountMax * TombstoneRecord.byteCount
-                <= tombstoneFileBytes - SegmentHeader.byteCount, "a delete fits one file")
-        precondition(segmentBytesMax / alignment <= Int(UInt32.max), "places fit their field")
+                <= tombstoneFileBytes - SegmentHeader.byteCount,
+            "the tombstones of one delete must fit in one file")
+        precondition(
+            segmentBytesMax / alignment <= Int(UInt32.max),
+            "the page count of a segment must fit in 32 bits")
     }
 
     /// Size of new segments of a store of `capacity` bytes.

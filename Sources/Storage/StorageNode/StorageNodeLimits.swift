@@ -107,19 +107,27 @@ package enum StorageNodeLimits {
 
     /// Run once at start-up and once in a test.
     package static func check() {
-        precondition(blocksOnLoopMax <= blocksPerPiece, "a small read is one piece")
         precondition(
-            freeBytesMin >= 2 * Limits.encryptedChunkBytesMax, "what has room takes a whole chunk")
+            blocksOnLoopMax <= blocksPerPiece, "a read on the event loop must not exceed one piece")
+        precondition(
+            freeBytesMin >= 2 * Limits.encryptedChunkBytesMax,
+            "the minimum free space must hold two chunks of the maximum size")
         precondition(
             sweepBatch <= min(ChunkStoreLimits.deleteCountMax, ChunkStoreLimits.listCountMax),
-            "a batch of a sweep is listed and deleted at once")
+            "a sweep batch must not exceed the chunk store's list and delete limits")
         precondition(
             brakeThresholds[0].chunks > Limits.partBytesMax / Limits.chunkBytesMax,
-            "one interrupted PUT does not engage the brake of a large node")
-        precondition(writeLeasePercent < 100, "a node doubts its map before it is given up")
-        precondition(sweepPauseMin <= sweepPauseMax, "sweeps have a pause")
-        precondition(scrubPauseMin <= scrubPauseMax, "scrubs have a pause")
-        precondition(straysPerOffer <= chunksPerPull, "an offer is one pull")
-        precondition(chunksPerPull <= ChunkStoreLimits.deleteCountMax, "pulls are small")
+            "a large node's sweep brake threshold must exceed the chunk count of one PUT")
+        precondition(
+            writeLeasePercent < 100, "the write lease must expire before the node is marked lost")
+        precondition(
+            sweepPauseMin <= sweepPauseMax, "the minimum sweep pause must not exceed the maximum")
+        precondition(
+            scrubPauseMin <= scrubPauseMax, "the minimum scrub pause must not exceed the maximum")
+        precondition(
+            straysPerOffer <= chunksPerPull, "the strays of one offer must fit in one pull")
+        precondition(
+            chunksPerPull <= ChunkStoreLimits.deleteCountMax,
+            "the chunks of one pull must not exceed the chunk store's delete limit")
     }
 }

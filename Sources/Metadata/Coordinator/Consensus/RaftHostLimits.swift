@@ -92,17 +92,25 @@ package enum RaftHostLimits {
     /// Checks the relations between limits. Runs at start-up and in a test.
     package static func check() {
         precondition(readerCount > 0)
-        precondition(proposalsPendingMax >= requestsQueuedMax, "what was queued can be pending")
-        precondition(messageBytesQueuedMax > batchBytesTarget * 2, "a batch is not always dropped")
+        precondition(
+            proposalsPendingMax >= requestsQueuedMax,
+            "the pending proposal limit must be at least the request queue limit")
+        precondition(
+            messageBytesQueuedMax > batchBytesTarget * 2,
+            "the receive queue must hold more than two message batches")
         precondition(snapshotPieceBytes <= batchBytesTarget)
-        precondition(segmentsKeptForSnapshots > 3, "a group that pins the log still keeps them")
-        precondition(segmentsReserved > 3, "the log takes as many before anybody has to cut it")
+        precondition(
+            segmentsKeptForSnapshots > 3,
+            "the log must be able to keep more than three segments for a snapshot")
+        precondition(
+            segmentsReserved > 3,
+            "the log's reserve must exceed the three segments it may use before compaction")
         precondition(
             transferAwayPauseMilliseconds < balanceMilliseconds,
-            "who is given back a group that it can't read may leave it at once")
+            "the pause between transfers from a faulty leader must be below the balance pause")
         precondition(
             segmentsForDeletions > 2 * segmentsReserved,
-            "the log finds room after clients' writes have ended")
+            "the reserve for deletions must exceed twice the log's reserve")
         precondition(fullDiskRetryMilliseconds < fullDiskMilliseconds)
         RaftLimits.check()
         RaftLogLimits.check()

@@ -25,9 +25,11 @@ enum ThrottleLimits {
     static func check() {
         precondition(
             copyQueueTimeout < GatewayLimits.keepAliveInterval,
-            "a copy is refused before its 200 begins")
+            "a queued copy must time out before the first keep-alive sends status 200")
         let pause = HTTPLimits.bufferedBodyBytesMax / HTTPLimits.pacedBytesPerSecondMin
-        precondition(.seconds(Int64(pause)) < HTTPLimits.idleTimeout, "a paced upload is not idle")
+        precondition(
+            .seconds(Int64(pause)) < HTTPLimits.idleTimeout,
+            "the longest pause of a throttled upload must be below the idle timeout")
         precondition(HTTPLimits.pacedBytesPerSecondMin < streamBytesPerSecond)
         precondition(backlogMillisecondsMax < debtMillisecondsMax)
     }
