@@ -7,7 +7,8 @@ package protocol DiscoveryPlugin: Sendable {
     /// `static`, `dns`, `aws`, …: also the ``Peer/source`` of what it finds.
     var name: String { get }
     var cost: DiscoveryCost { get }
-    /// The number of API calls so far, including those of failed queries.
+    /// The running total of API calls, including those of failed queries. A failed query returns no
+    /// ``Discovered/callCount``, so its calls are measured by the growth of this total.
     var callCount: Int { get }
 
     /// Queries the source once.
@@ -24,7 +25,7 @@ extension DiscoveryPlugin {
 
 /// The cost of querying a source, which determines how often ``DiscoverySchedule`` allows it.
 package enum DiscoveryCost: Sendable, Equatable {
-    /// Free: queried on every request.
+    /// Free: queried whenever a caller asks for peers, with no pause after a successful query.
     case free
     /// Costs network traffic: queried at most once per ``DiscoveryLimits/packetsPause``.
     case packets
@@ -71,7 +72,7 @@ package struct Discovered: Sendable, Equatable {
     package var leftOut: [LeftOut] = []
     /// Whether the list is incomplete. It may then add peers, but must not remove any.
     package var isPartial = false
-    /// The number of API calls that the query took.
+    /// The number of API calls of this query alone, unlike ``DiscoveryPlugin/callCount``.
     package var callCount = 0
 
     package init() {}

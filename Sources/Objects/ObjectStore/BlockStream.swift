@@ -28,7 +28,8 @@ struct BlockStream: ~Copyable {
     /// - Parameter place: The block's output, ``outputBytes(ofPlain:)`` long. It must keep its
     ///   content between calls for the same block, and must not be read before the block is
     ///   verified.
-    /// - Returns: Whether the block is authentic; `nil` while it is incomplete.
+    /// - Returns: Whether the block is authentic; `nil` while it is incomplete. Without a key
+    ///   nothing is verified, and every complete block yields `true`.
     mutating func consume(
         _ input: inout UnsafeRawBufferPointer, block: Int, of span: BlockSpan,
         into place: UnsafeMutableRawBufferPointer
@@ -55,6 +56,7 @@ struct BlockStream: ~Copyable {
         guard end == plainBytes + BlockCipher.tagBytes else { return nil }
         let received = tag
         let isAuthentic = withUnsafeBytes(of: received) { cipher?.endDecryption(tag: $0) }
+        // The mutation is a test hook, and is constant `false` in shipped binaries.
         return isAuthentic ?? true || Mutation.isOnForTest(.serveUnchecked)
     }
 }

@@ -21,11 +21,14 @@ extension ObjectService {
         return merged
     }
 
-    /// - Returns: `nil` before feature version 3. The caller then lists the objects, each as the
-    ///   only version of its key.
+    /// - Returns: `nil` while the cluster's feature version (what all its nodes support) is below
+    ///   3, which has no query for versions. The caller then lists the objects, each as the only
+    ///   version of its key.
     func visibleVersions(
         _ query: ProtoListVersions, in bucket: BucketInfo
     ) async throws(ObjectStoreError) -> ProtoVersionList? {
+        // Wider than `readsThrough`, which covers only an active migration: after one has ended,
+        // the bucket may still have the source's version ids, and the query may resume from one.
         guard bucket.migration != .none else {
             return try await queryIfSupported(.listVersions(query), bucket: bucket.id)?.versions
         }
@@ -83,6 +86,8 @@ extension ObjectService {
         write kind: ProtoRangeCommand.OneOf_Kind, in bucket: BucketInfo, conditions: WriteConditions
     ) async throws(ObjectStoreError) -> ProtoRangeResult {
         for _ in 0..<ObjectStoreLimits.conflictAttemptsMax {
+            // If `conditions.expected` is set, the caller already requires an exact version, so the
+            // write is committed with that and a mismatch is not retried here.
             guard bucket.readsThrough, conditions != WriteConditions(),
                 let expected = try await importForWrite(
                     ObjectKey(stored: kind.key), if: conditions, in: bucket),

@@ -40,12 +40,15 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     var peer: PeerIdentity?
     var ownHello: ProtoHello?
     /// The clusters of the two ends; `nil` for a node that was in none during the handshake. A
-    /// server fills in its own later.
+    /// server that joins a cluster afterwards sets `ownCluster` when it next checks a call's
+    /// cluster; a client reconnects instead.
     var peerCluster: ClusterID?
     var ownCluster: ClusterID?
-    /// From the peer's HELLO: see ``Incarnation``, which each restore or recovery raises.
+    /// The cluster's ``Incarnation`` according to the peer's HELLO: a number that each restore or
+    /// recovery of the cluster raises. It exposes a coordinator from before that event.
     var peerIncarnation: UInt64 = 0
-    /// Server: the connection's key in ``WireServer``, counted from 1; 0 until it is admitted.
+    /// Server: a serial number that ``WireServer`` assigns when it accepts the peer's handshake,
+    /// and the key in its table of open connections. Counted from 1; 0 until then.
     var admission: UInt64 = 0
     /// Limits the handshake. A draining server reuses it to wait for the client to close.
     var handshakeTimer: Scheduled<Void>?
@@ -126,6 +129,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
         isInProcess = context.channel is InProcessChannel
+        // An in-process channel never reuses its buffers, so the decoder need not copy payloads.
         decoder.ownsInput = isInProcess
         handshakeTimer = eventLoop.assumeIsolated().scheduleTask(in: settings.handshakeTimeout) {
             self.close(.refused("no handshake within \(self.settings.handshakeTimeout)"))
@@ -147,6 +151,8 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
         lastReceived = eventLoop.now
         decoder.feed(unwrapInboundIn(data))
         do throws(FrameError) {
+            // A stream with `lendsBytes` gets its DATA as slices of the receive buffer, not as
+            // copies.
             while state != .closed,
                 let event = try decoder.next(lends: { streams[$0]?.lendsBytes == true })
             {

@@ -11,9 +11,10 @@ import SQLite
 /// 2. Open the index. Replace it with an empty one if it is missing, damaged, of another version,
 ///    or older than the oldest remaining tombstone file.
 /// 3. Read the header of each segment file, and check that it belongs to this store.
-/// 4. Apply the records after the index's position: a delete to its chunk, a drop (the removal of
-///    one copy) only to the extent in the record. Earlier files are skipped if the index's totals
-///    can be trusted.
+/// 4. Apply the records after the index's position. A delete removes its chunk wherever it is. A
+///    drop (the removal of one copy) removes it only if it is still at the extent (byte range) that
+///    the record names, since it may have been written again elsewhere. Earlier files are skipped
+///    if the index's per-segment totals, which include how far each is allocated, can be trusted.
 /// 5. Scan each segment from its mark, skipping dropped extents. In an unsealed segment, and
 ///    everywhere during an index rebuild, accept an extent only if its payload matches its
 ///    checksums.
@@ -23,7 +24,9 @@ import SQLite
 /// 7. Unindex the chunks that their segment file no longer holds, and record the damage. Index
 ///    again those that were missing earlier and have reappeared.
 ///
-/// Every step is idempotent, so recovery itself may be interrupted at any point.
+/// Steps 1 and 2 are in this file, 3 to 6 in `Recovery+Segments.swift`, and 7 in
+/// `Recovery+Damage.swift`. Every step is idempotent, so recovery itself may be interrupted at any
+/// point.
 struct Recovery {
     let identity: StorageIdentity
     let disk: any ChunkDisk
@@ -47,7 +50,7 @@ struct Recovery {
     /// Extents to free once `batch` is written.
     var dead: [StaleCopy] = []
     /// The page numbers of dropped extents, by segment. Each takes about 8 bytes, and an index
-    /// rebuild collects the drops of 30 days.
+    /// rebuild collects all drops in the tombstone log, whose files are kept for 30 days.
     var dropped: [UInt32: Set<UInt32>] = [:]
     let unreadable = UnreadablePages()
     /// Segments with chunks or holes that still need a sync.
@@ -104,7 +107,10 @@ struct Recovery {
             damage.record("the index was lost and has been rebuilt")
         }
         try recover(names)
+        // A recreated `store` file has format version 1; raise it if the store holds fragments.
         try restoreVersion()
+        // With `isDiskFull`, the index's changes are in memory. To bound them, further writes fail
+        // until there is space. Otherwise this has no effect.
         index.pool.refuseDeferredWrites()
         counters.unreadablePages = UInt64(unreadable.count)
     }

@@ -4,7 +4,9 @@ import Core
 /// partitions, so it follows the measured capacity only after a large and lasting difference.
 struct AdvertisedCapacity {
     static let tolerancePercent = 5
-    /// Free space is counted in whole segments, two of which are in use.
+    /// Free space is counted in whole segments (the files that hold chunks), two of which are in
+    /// use. This is two of the smallest size, 16 MiB. Larger ones, about a 256th of the capacity,
+    /// fall within ``tolerancePercent``.
     static let toleranceBytesMin = 32 << 20
     static let delayMilliseconds: UInt64 = 3_000
 
@@ -12,7 +14,8 @@ struct AdvertisedCapacity {
     private var differsSince: UInt64?
 
     mutating func update(measured: Int, now: MonotonicTime) {
-        // A storage node's capacity is never 0, however full its disk is.
+        // A capacity derived from free space measures 0 if other files fill the disk and no chunk
+        // is stored. The node then reports 1 byte.
         let measured = max(measured, 1)
         let current = bytes ?? measured
         bytes = current

@@ -25,6 +25,7 @@ struct CorruptChunks: Sendable {
 
     let me: NodeID
     let store: ChunkStore
+    /// Used here only for `gate.map`, this node's copy of the cluster map.
     let gate: WriteGate
     let puller: ChunkPuller
     let census: CensusRequests
@@ -59,7 +60,9 @@ struct CorruptChunks: Sendable {
         for round in 1... {
             try await clocks.tick(every: StorageNodeLimits.corruptPause)
             let version = gate.map.featureVersion
-            // Older feature versions have no census, so there the node keeps reporting the copies.
+            // The census exists from `FeatureVersion.recovery` (release 0.2.0) on; before that, the
+            // node keeps reporting the copies. `isSettled` means that the request for a census was
+            // accepted and the census has had time to take over.
             if version >= FeatureVersion.recovery, census.isSettled(featureVersion: version) {
                 store.markIrreparable(handedOver)
                 handedOver = []

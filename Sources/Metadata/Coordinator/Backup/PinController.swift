@@ -11,6 +11,8 @@ import NIOCore
 struct PinController {
     static let pause = Duration.seconds(2)
 
+    /// Its `mirror` is this node's in-memory copy of the system range. Its `follower` (not Raft's
+    /// role) polls that range's leader for the cluster state and the nodes' liveness.
     private let context: CoordinatorContext
     /// Has the nodes' latest heartbeats, on the system range's leader.
     private let nodes: NodeController
@@ -91,6 +93,8 @@ struct PinController {
                 let voters = await consensus.state(of: .system)?.voters
             else { return false }
             let reports = entries.filter { $0.value.state == .up }.mapValues(\.report)
+            // `shortVoters` is the free space of each voter whose disk is too full for more
+            // objects.
             return PinPlan.isSharedDiskFull(
                 voterCount: voters.count,
                 shortVoters: voters.compactMap { reports[$0] }.filter(\.isBelowReserve).map(
@@ -127,7 +131,9 @@ struct PinController {
         }
     }
 
-    /// Reads the records from the system range's leader, confirmed by a second replica.
+    /// Reads the records linearizably from the system range's leader. That makes them current, but
+    /// trusts one replica's content. Since chunks are deleted on the result, a second replica must
+    /// also return the same records and know of no hold on deletion.
     private func confirmedRecords() async throws -> [ProtoBackupRecord] {
         let response = try await context.confirmedResponse(to: .with { $0.listBackups = .init() })
         guard case .backups(let list) = response.kind else {

@@ -36,6 +36,8 @@ final class LookupBatcher<Query: Sendable>: Sendable {
     ) {
         let lookup = Lookup(query: query, done: done)
         let position = state.withLock { state -> Int? in
+            // The limit on queued reader jobs also bounds single look-ups here, although a whole
+            // batch takes only one job.
             guard state.count < RaftHostLimits.readerJobsMax else { return nil }
             state.count += 1
             guard let slot = state.collected.firstIndex(where: { $0.loop === loop }) else {

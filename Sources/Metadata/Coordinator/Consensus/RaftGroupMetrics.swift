@@ -18,6 +18,8 @@ package struct RaftGroupMetrics: Hashable, Sendable {
     }
 
     package let range: RangeID
+    /// Whether this node serves as leader, which is stricter than the Raft role: it has also
+    /// applied an entry of its own term, and its replica is not out of use for damage or a rebuild.
     package let isLeader: Bool
     package let hasLeader: Bool
     package let term: UInt64

@@ -76,6 +76,7 @@ package actor Formation {
             if let formed { return formed }
             try Task.checkCancellation()
             await probeAll()
+            // The permission to form a new cluster may expire at a wall-clock time (`formsUntil`).
             core.updateMayForm(clocks.wall)
             let now = clocks.monotonic.milliseconds
             try await perform(change { $0.tick(now: now) })
@@ -89,6 +90,7 @@ package actor Formation {
     func handleProbe() -> ProtoProbeReply {
         var reply = ProtoProbeReply()
         switch core.record.phase {
+        // `blank`: in no cluster, and bound to no proposal.
         case .blank: reply.phase = .blank
         case .proposing: reply.phase = .proposing
         case .accepted: reply.phase = .accepted
@@ -214,6 +216,7 @@ package actor Formation {
         let actions = step(&next)
         let began: UInt64 = clocks.monotonic.milliseconds
         try save(actions)
+        // Extends the deadline of this node's proposal, since each member must also save a record.
         next.recordSaveTime(milliseconds: clocks.monotonic.milliseconds - began)
         core = next
         return actions

@@ -22,6 +22,8 @@ struct FormationStore: Sendable {
     func load() throws(FormationError) -> FormationRecord {
         guard FileManager.default.fileExists(atPath: path) else { return FormationRecord() }
         do {
+            // `ShadowCopy` is the checksummed second copy that `protect()` writes. It supplies the
+            // content only if the file looks damaged.
             let bytes =
                 try ShadowCopy.correction(of: path).map { Data($0) }
                 ?? Data(contentsOf: URL(filePath: path))

@@ -6,9 +6,9 @@ import Wire
 /// chunks the range does not reference.
 ///
 /// It shares its messages with `SweepService`, which finds chunks to delete, but ignores the sweep
-/// fence, the cut-off time before which chunks can gain no reference. A reported chunk may
-/// therefore still become referenced. The response is meant for salvage (rescuing data that the
-/// catalogue has lost), and never justifies a deletion.
+/// fence: a cut-off time such that chunks created before it can gain no new reference. A reported
+/// chunk may therefore still become referenced. The response is meant for salvage (rescuing data
+/// that the catalogue has lost), and never justifies a deletion.
 struct UnreferencedService: Sendable {
     let context: CoordinatorContext
 
@@ -22,6 +22,8 @@ struct UnreferencedService: Sendable {
         let request: ProtoSweepRequest = try call.decode()
         let range = RangeID(rawValue: request.range)
         guard range != .system else { return .with { $0.status = .noSuchRange } }
+        // `seenIndex` is the highest log index that the caller knows to be committed. A replica
+        // whose log ends before it is out of date, and refuses.
         if let refusal = context.consensus.refusal(of: range, seenIndex: request.seenIndex) {
             return SweepService.refusal(refusal)
         }

@@ -33,6 +33,8 @@ enum DiskClaim: Equatable {
                     + "give this one a unique NODE_ID, or wait until the other is down")
             return
         }
+        // Only a new node replaces the disks at its path. A known node that registers under another
+        // machine name passes the check for a rival above, but replaces no disk.
         let previous = siblings.filter { known == nil && $0.disk == node.disk }.map(\.id)
         let areGone = previous.allSatisfy { [.down, .stopped].contains(liveness[$0]?.state) }
         self = areGone ? .granted(replacing: previous) : .undecided

@@ -79,6 +79,8 @@ package struct VoterPlan: Equatable, Sendable {
         self.expectedCount = expectedCount
     }
 
+    /// The next step by single-server changes alone, which take one voter to three by way of two.
+    /// `VoterController` uses ``nextWithoutTwoVoters``, which builds on this.
     package var next: Step {
         guard healthyVoters.count * 2 > voters.count else { return .none }
         if let gone = learners.keys.sorted().first(where: isGone) { return .remove(gone) }
@@ -87,9 +89,9 @@ package struct VoterPlan: Equatable, Sendable {
         return change ?? newcomer.map { .addLearner($0) } ?? .none
     }
 
-    /// Like ``next``, except that a group with one voter promotes two learners at once. A learner
-    /// that goes down while it waits for that is removed, so that the membership shows which
-    /// replicas exist. It is added again when it responds.
+    /// Like ``next``, except that a group with one voter promotes two learners at once, because two
+    /// voters tolerate no failure. A learner that goes down while it waits for that is removed, so
+    /// that the membership shows which replicas exist. It is added again when it responds.
     package var nextWithoutTwoVoters: Step {
         let step: Step = next
         if step == .none, voters.count == 1, learners.count > 1,
@@ -107,8 +109,9 @@ package struct VoterPlan: Equatable, Sendable {
     package var isComplete: Bool { healthyVoters.count == voters.count && !hasVacancy }
 
     /// The coordinators that should vote, best first: spread over zones, then the newest. An
-    /// instance refresh that doubles a group of three stops all old coordinators together, so the
-    /// new ones must be the majority of the five. A smaller group keeps its current voters.
+    /// instance refresh (a cloud's replacement of all machines of a group) that doubles a group of
+    /// three stops all old coordinators together, so the new ones must be the majority of the five.
+    /// A smaller group keeps its current voters.
     package var preferredVoters: [NodeID] {
         let count = wantedCount
         var candidates = eligible(healthyVoters + readyLearners)
@@ -152,8 +155,8 @@ package struct VoterPlan: Equatable, Sendable {
             let justified = max(present, minimumCount)
             return voters.count > justified ? removal : nil
         }
-        // Swapping a voter passes through four voters, never through two, which tolerate no
-        // failure.
+        // Swapping a healthy voter passes through four voters, never through two, which tolerate no
+        // failure. (`repair` does pass through two: it removes a failed voter first.)
         return voters.count < Self.votersMax ? promotion : removal
     }
 
@@ -179,6 +182,8 @@ package struct VoterPlan: Equatable, Sendable {
         learners.filter { $0.value && health($0.key) == .healthy }.keys.sorted()
     }
 
+    /// The target number of voters: what the healthy, caught-up members justify, but at least
+    /// ``floorCount``.
     private var wantedCount: Int {
         max(voterCount(for: healthyVoters + readyLearners), floorCount)
     }
@@ -200,7 +205,8 @@ package struct VoterPlan: Equatable, Sendable {
         return spread.count >= Self.faultTolerantCount ? spread : nodes
     }
 
-    /// The number of voters that these coordinators justify.
+    /// The number of voters that these coordinators justify: one per machine, or up to three on
+    /// fewer machines, rounded down to an odd number of at most ``votersMax``.
     private func voterCount(for nodes: [NodeID]) -> Int {
         let count = max(onePerMachine(nodes).count, min(nodes.count, Self.faultTolerantCount))
         return Self.odd(min(count, Self.votersMax))
@@ -209,7 +215,8 @@ package struct VoterPlan: Equatable, Sendable {
     /// The number of voters below which the group does not shrink by itself.
     private var minimumCount: Int { max(Self.faultTolerantCount, expectedCount) }
 
-    /// ``minimumCount``, capped by the number of eligible members.
+    /// The part of ``minimumCount`` that the group can reach: capped by its eligible voters
+    /// (healthy or not) and ready learners, and rounded down to an odd number.
     private var floorCount: Int {
         Self.odd(min(eligible(voters + readyLearners).count, minimumCount))
     }

@@ -28,6 +28,7 @@ package struct ReplicaRequest: Sendable {
         guard var replica = ProtoReplica(knownFieldsOf: description) else {
             throw .invalidRequest("The description of the replica cannot be decoded.")
         }
+        // Keep only the fields that sites exchange. Owners, grants and keys belong to one cluster.
         replica.head = replica.head.replicated
         replica.tags.tags.sort { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }
         if let validationError = Self.validationError(in: replica)
@@ -47,6 +48,8 @@ package struct ReplicaRequest: Sendable {
 
     func command(_ action: ProtoImportVersion.Action) -> ProtoStoreReplica {
         var command = ProtoStoreReplica()
+        // The number that orders the versions of a key (higher is newer), as assigned at the site
+        // where the version was written.
         command.sequence = replica.sequence
         command.bypassesGovernance = bypassesGovernance
         command.reportsDeletion = replica.reportsDeletion
@@ -57,6 +60,8 @@ package struct ReplicaRequest: Sendable {
             $0.head = replica.head
             $0.tags = replica.tags
             $0.head.version = version.data
+            // `isImported`: a migration copied the version to the sending site. The presence of an
+            // origin marks that, and the catalogue fills in its fields.
             if replica.isImported { $0.head.origin = ProtoOrigin() }
         }
         return command

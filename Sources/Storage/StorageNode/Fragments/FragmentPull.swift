@@ -9,8 +9,9 @@ import Placement
 /// type does the I/O for ``ChunkPuller``, and ``FragmentSurvey`` makes the decisions.
 ///
 /// The map assigns each *slot* (fragment position) to an *owner* node, but a node may hold the
-/// fragment of another slot. Such a fragment is overwritten only after the slot's owner, or a
-/// *substitute* that holds it in the owner's place, has verified its own.
+/// fragment of another slot, for example after the map was restored from a backup. A node stores
+/// one fragment per chunk, so fetching the right one overwrites it. That happens only after the
+/// held slot's owner, or a *substitute* that holds it in the owner's place, has verified its own.
 ///
 /// No permit of ``CopySlots`` is held while waiting for a pull on another node, which may call
 /// back.

@@ -5,7 +5,13 @@ import Placement
 /// how this node obtains its own. It does no I/O; ``FragmentPull`` fills and consults it.
 ///
 /// A *slot* is a fragment's position in the chunk, and any K distinct slots restore the others. The
-/// map names an *owner* for each slot, but a node may actually hold a different slot.
+/// map names an *owner* for each slot, but a node may hold a different slot: for example, the map
+/// was restored from a backup and predates a move, or a move saved the ``departing`` fragment.
+///
+/// A node stores at most one fragment of a chunk, so obtaining its own slot overwrites any other
+/// that it holds. It therefore first does an *exchange* (`FragmentPull.exchange`): it asks the
+/// owner of the held slot to verify or fetch that slot, and overwrites only once the owner, or a
+/// substitute, confirms that it has it.
 struct FragmentSurvey: Sendable {
     /// What one node has of the chunk.
     enum Holding: Equatable, Sendable {
@@ -68,7 +74,9 @@ struct FragmentSurvey: Sendable {
         return Source(node: predecessor, slot: held)
     }
 
-    /// The other ``owners`` that hold a slot which is not theirs.
+    /// The other ``owners`` that hold a slot which is not theirs. In the filter, `$0` is the
+    /// assigned slot and `$1` the node; `?? $0` makes a node with no known fragment count as
+    /// correctly placed.
     var misplaced: [NodeID] {
         owners.enumerated().filter { $1 != me && holdings[$1]?.slot ?? $0 != $0 }.map(\.element)
     }
@@ -91,9 +99,12 @@ struct FragmentSurvey: Sendable {
         return Array((all[first...] + all[..<first]).prefix(profile.dataCount))
     }
 
-    /// The outcome when there are no ``sources(seed:)``: `settled` for a deleted chunk,
-    /// `unreachable` if a later retry may succeed, `partial` if nothing indicates a loss, and
-    /// `failed` otherwise.
+    /// The outcome when there are no ``sources(seed:)``:
+    /// - `settled`: the chunk was deleted.
+    /// - `unreachable`: a later retry may succeed.
+    /// - `partial`: too few fragments exist, but nothing indicates a loss. The write was aborted or
+    ///   is in flight, or the node being replaced had no fragment either.
+    /// - `failed`: fragments have been lost.
     var shortage: ChunkPuller.Outcome {
         if holdings.values.contains(.tombstone) { return .settled }
         if let predecessor {
@@ -111,10 +122,11 @@ struct FragmentSurvey: Sendable {
         return written >= profile.writeQuorum ? .failed : .partial
     }
 
-    /// The outcome when this node must keep the fragment of slot `held`, because that slot's owner
-    /// has not verified one of its own.
+    /// The outcome of an exchange in which neither the owner of slot `held` nor a substitute
+    /// confirmed that it has that slot. This node must then keep its fragment of `held`.
     ///
-    /// - Parameter isDeclined: The owner responded, but did not confirm the slot: it keeps another.
+    /// - Parameter isDeclined: The owner responded to the request to verify or fetch `held`, but
+    ///   reported something other than that slot afterwards.
     /// - Returns: `present` if the owner cannot take the slot and this is the only fragment of it,
     ///   which then counts as this node's. Otherwise `unreachable`, so that the caller retries.
     func outcome(keeping held: Int, isDeclined: Bool) -> ChunkPuller.Outcome {
@@ -123,6 +135,9 @@ struct FragmentSurvey: Sendable {
         // each could be waiting for the other.
         let isCycle = isKeptElsewhere(slot) && misplaced.contains(owner)
         guard isDeclined || isCycle || holdings[owner] == .lost else { return .unreachable(owner) }
+        // A duplicate adds no distinct slot, so it must not count as `present`. `unreachable` here
+        // only means "retry": the next exchange may get the other node's confirmation, and this
+        // node can then overwrite the duplicate with its own slot.
         let isDuplicate = holdings[owner] == .slot(held) || substitute(of: held) != nil
         return isDuplicate ? .unreachable(owner) : .present
     }
