@@ -42,7 +42,7 @@ extension LayoutSolver {
             return left != right
                 ? left < right : tieBreaker(partition, $0) > tieBreaker(partition, $1)
         }
-        guard let least else { preconditionFailure("the zone bounds always leave a taker") }
+        guard let least else { preconditionFailure("the zone bounds always leave a destination") }
         return least
     }
 
@@ -140,7 +140,7 @@ extension LayoutSolver {
         for move in chain {
             guard let position = replicaNodes[move.partition].firstIndex(of: move.source),
                 let listed = partitionsOf[move.source].firstIndex(of: move.partition)
-            else { preconditionFailure("a move takes from a holder") }
+            else { preconditionFailure("a move's source must be a replica node") }
             replicaNodes[move.partition][position] = move.destination
             partitionsOf[move.source].swapAt(listed, partitionsOf[move.source].count - 1)
             partitionsOf[move.source].removeLast()

@@ -153,7 +153,7 @@ struct LayoutSolver {
                 isCandidate($0) && machineMayRelease(partition, from: $0)
             }
             guard let node = candidates.max(by: { load[$0] - quota[$0] < load[$1] - quota[$1] })
-            else { preconditionFailure("a partition above a bound has a holder to drop") }
+            else { preconditionFailure("a partition above a bound has a node to drop") }
             replicaNodes[partition].removeAll { $0 == node }
             load[node] -= 1
         }

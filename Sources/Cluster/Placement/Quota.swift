@@ -77,7 +77,7 @@ enum Quota {
             return $0.remainder != $1.remainder
                 ? $0.remainder > $1.remainder : $0.index < $1.index
         }
-        precondition(left <= remainders.count, "what rounding took is less than one each")
+        precondition(left <= remainders.count, "rounding removes less than one from each")
         for entry in remainders.prefix(left) { shares[entry.index] += 1 }
     }
 }

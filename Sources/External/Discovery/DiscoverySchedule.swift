@@ -34,7 +34,7 @@ package struct DiscoverySchedule: Sendable, Equatable {
     }
 
     package mutating func began(_ now: MonotonicTime) {
-        precondition(isDue(now), "a source is asked by one at a time, and when it is due")
+        precondition(isDue(now), "a round begins only when due, one at a time")
         isInFlight = true
         beganAt = now
         if changedAt == nil { changedAt = now }

@@ -17,7 +17,7 @@ struct LogTail: Hashable, Sendable {
     private var runs: [LogPosition]
 
     init(start: LogPosition, firstOnDisk: LogIndex) {
-        precondition(firstOnDisk <= start.index.next, "the disk has what memory has not")
+        precondition(firstOnDisk <= start.index.next, "entries not in memory must be on disk")
         self.start = start
         self.entries = []
         self.firstOnDisk = firstOnDisk
@@ -84,7 +84,7 @@ struct LogTail: Hashable, Sendable {
     ///
     /// - Returns: the bytes removed.
     mutating func truncate(from index: LogIndex) -> Int {
-        precondition(index > start.index, "what was applied stays")
+        precondition(index > start.index, "applied entries are never removed")
         var removed = 0
         while let entry = entries.last, entry.index >= index {
             removed += entry.byteCount

@@ -34,14 +34,15 @@ package struct RaftConfiguration: Hashable, Sendable {
     package func check() {
         precondition(heartbeatMilliseconds > 0)
         precondition(heartbeatMilliseconds * 3 <= electionTimeoutMilliseconds, "two may get lost")
-        precondition(clockDriftPercentMax < 100, "a lease lasts longer than nothing")
+        precondition(clockDriftPercentMax < 100, "a lease must have a positive length")
         precondition(leaseMilliseconds >= heartbeatMilliseconds * 2, "heartbeats renew the lease")
         precondition(inflightAppendsMax > 0)
         precondition(appendBytesMax > 0)
         precondition(appendBytesMax <= inflightBytesMax)
         precondition(inflightBytesMax <= unappliedBytesMax, "a window fits the follower's memory")
         precondition(commitBatchBytesMax > 0)
-        precondition(tailBytesMax >= appendBytesMax, "a follower that is not slow reads memory")
+        precondition(
+            tailBytesMax >= appendBytesMax, "a follower that keeps up is served from memory")
         precondition(pendingReadsMax > 0)
     }
 

@@ -112,7 +112,7 @@ extension RaftNode {
     }
 
     private mutating func truncateLog(from index: LogIndex) {
-        precondition(index > commit, "what is committed stays")
+        precondition(index > commit, "committed entries are never removed")
         unappliedBytes -= log.truncate(from: index)
         _ = memberships.truncate(from: index)
         let last = log.last.index

@@ -289,7 +289,7 @@ extension RaftNode {
     /// Reports that the log on disk is about to drop all entries up to `index`. They must be
     /// applied, and the state machine that contains them must be durable.
     package mutating func compacted(to index: LogIndex) {
-        precondition(index <= applied, "what wasn't applied is still needed")
+        precondition(index <= applied, "unapplied entries must be kept")
         log.compact(to: index)
         memberships.compact(to: index)
     }

@@ -181,7 +181,7 @@ struct LogState {
         let salt: UInt64 = random.next()
         let name = Segment.name(number)
         let head = makeHead(number: number, salt: salt)
-        precondition(head.count <= segmentBytes / 2, "the groups' states fit a segment")
+        precondition(head.count <= segmentBytes / 2, "all groups' hard states must fit a segment")
         let file: any LogFile
         do { file = try disk.create(name, bytes: segmentBytes) } catch {
             if error.isFull { throw .full }

@@ -79,7 +79,7 @@ package final class ClientStream: Sendable {
 
     private var reader: BodyMailbox {
         guard let mailbox else {
-            preconditionFailure("a stream opened with onEvent tells its events there")
+            preconditionFailure("a stream with onEvent delivers its events there")
         }
         return mailbox
     }

@@ -100,7 +100,7 @@ final class HostResolver: Sendable {
     private func begin(_ host: String) {
         let thread = DiskThread(name: "name-lookup", jobCountMax: 1)
         let isAccepted = thread.offer { [self] in end(host, Result { try lookUp(host) }) }
-        precondition(isAccepted, "a new thread takes a job")
+        precondition(isAccepted, "a new thread must accept a job")
         thread.stop()
     }
 

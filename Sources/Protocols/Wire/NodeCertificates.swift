@@ -154,7 +154,7 @@ package final class NodeCertificates: Sendable {
     ///
     /// - Throws: ``TrustError/badCredential(_:)``, in which case the previous one stays in use.
     package func install(_ credential: Credential) throws(TrustError) {
-        precondition(issuers.isEmpty, "who holds the secret needs nobody's certificate")
+        precondition(issuers.isEmpty, "a node with the secret issues its own certificate")
         let parsed = try ParsedCredential(credential, of: identity)
         let contexts = try TLSContexts(
             leaf: credential.certificate, key: credential.key,

@@ -126,7 +126,8 @@ extension WireConnection {
     /// Credits bytes that the reader has finished with to the connection's window, and to the
     /// stream's unless the peer needs no more credit for it.
     func consumed(_ bytes: Int, of stream: WireStream) {
-        precondition(bytes >= 0 && bytes <= stream.unconsumedBytes, "consumed what came, once")
+        precondition(
+            bytes >= 0 && bytes <= stream.unconsumedBytes, "received bytes are consumed only once")
         stream.unconsumedBytes -= bytes
         creditConnection(bytes)
         guard !stream.hasReceivedEnd, stream.bodyBytesMax > settings.streamWindowBytes else {

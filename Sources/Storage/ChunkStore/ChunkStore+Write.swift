@@ -294,7 +294,8 @@ extension ChunkStore {
             return extent
         }
         precondition(
-            ChunkStoreLimits.segmentHeaderBytes + bytes <= segmentBytes, "a new segment holds it")
+            ChunkStoreLimits.segmentHeaderBytes + bytes <= segmentBytes,
+            "the record must fit a new segment")
         return try creation.withLock { _ throws(ChunkStoreError) in
             while true {
                 let extent = state.withLock { $0.segments.allocate(bytes, kind: kind) }

@@ -11,7 +11,7 @@ struct RecordWriter {
     mutating func append(_ more: [UInt8]) { bytes.append(contentsOf: more) }
 
     mutating func pad(to count: Int) {
-        precondition(bytes.count <= count, "a record fits its place")
+        precondition(bytes.count <= count, "a record must fit its slot")
         bytes.append(contentsOf: repeatElement(0, count: count - bytes.count))
     }
 

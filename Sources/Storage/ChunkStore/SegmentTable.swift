@@ -74,7 +74,7 @@ struct SegmentTable: Sendable {
 
     mutating func cancelReservation(_ bytes: Int) {
         reservedBytes -= bytes
-        precondition(reservedBytes >= 0, "a promise is broken once")
+        precondition(reservedBytes >= 0, "a reservation is cancelled only once")
     }
 
     /// Allocates the next extent of the active segment. Its bytes stay reserved until the write
@@ -155,7 +155,7 @@ struct SegmentTable: Sendable {
     /// Uncounts a stale copy whose drop record is durable.
     mutating func removeStale(_ extent: Extent) {
         guard let count = segments[extent.segment]?.staleCount else { return }
-        precondition(count > 0, "a stale copy is named once")
+        precondition(count > 0, "a stale copy is listed only once")
         segments[extent.segment]?.staleCount = count - 1
     }
 

@@ -68,7 +68,7 @@ struct TombstoneLog {
         let bytes = records.count * TombstoneRecord.byteCount
         precondition(records.count <= recordsPerFile, "a group fits one file")
         if file == nil || end.offset + bytes > fileBytes { try rotate() }
-        guard let file else { preconditionFailure("a file was made") }
+        guard let file else { preconditionFailure("the file must have been created") }
         var writer = RecordWriter(capacity: bytes)
         for record in records { record.append(to: &writer) }
         try file.write(writer.bytes, at: end.offset)

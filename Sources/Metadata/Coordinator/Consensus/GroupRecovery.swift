@@ -85,7 +85,9 @@ struct GroupRecovery {
         }
         let note = try Self.note(of: store, range: range)
         try Self.adopt(note, at: index, of: range, in: log)
-        guard let group = log.group(range) else { preconditionFailure("it was just made") }
+        guard let group = log.group(range) else {
+            preconditionFailure("the value was just created")
+        }
         guard index >= group.mark.position.index else {
             throw .damaged(
                 range,
