@@ -35,7 +35,7 @@ class Crowd(ClusterCase):
         """of too many uploads at once some are told to slow down; the others are served"""
         limits = "ObjectStore/ObjectStoreLimits"
         budget = limit(limits, "memoryBytesMax")
-        room = (budget - budget // limit(limits, "smallShare")) // limit(limits, "putStreamBytes")
+        room = (budget - budget // limit(limits, "smallRequestDivisor")) // limit(limits, "putStreamBytes")
         bucket = self.bucket()
         # Large enough to count as a whole stream.
         body = content("crowd", 2 * MIB)
