@@ -157,6 +157,9 @@ resource "azurerm_orchestrated_virtual_machine_scale_set" "node" {
     }
   }
 
+  # Keeps the serial console's output, which says why a boot failed, in storage that Azure manages.
+  boot_diagnostics {}
+
   os_disk {
     caching              = "ReadWrite"
     storage_account_type = "StandardSSD_LRS"

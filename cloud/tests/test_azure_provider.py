@@ -45,6 +45,7 @@ class AzureProviderTests(ProviderCase):
     def test_create_upgrade_and_destroy(self):
         self.create()
         self.terraform("plan", "-detailed-exitcode")
+        self.assertTrue(self.profile("storage")["diagnosticsProfile"]["bootDiagnostics"]["enabled"])
         self.check_tokens_and_backups()
         self.assertIn("Changing zones", self.terraform("plan", code=1, zones=["1", "2", "4"]))
         self.check_upgrade()

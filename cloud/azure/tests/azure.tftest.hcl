@@ -87,6 +87,10 @@ run "machines" {
     error_message = "There are no passwords."
   }
   assert {
+    condition     = alltrue([for g in azurerm_orchestrated_virtual_machine_scale_set.node : length(g.boot_diagnostics) == 1])
+    error_message = "The serial console of every machine can be read."
+  }
+  assert {
     condition     = { for role, g in azurerm_orchestrated_virtual_machine_scale_set.node : role => g.instances } == { coordinator = 3, storage = 5, gateway = 2 }
     error_message = "The groups have the sizes that were asked for."
   }
