@@ -14,7 +14,7 @@ from typing import Any, ClassVar
 from .console import Failure, say, wait_for, warn
 from .deployment import CLOUD, NAME_TAG, ROLES, ROOT_ACCESS_KEY, Deployment, Package, StateDirectory
 from .process import CLI, SLOW_COMMAND_SECONDS, CommandFailed, supervise
-from .provider import Demand, InstanceType, Provider, Quota
+from .provider import Demand, InstanceType, Machine, Provider, Quota
 
 NOT_FOUND = r"\((404|NoSuchBucket|ResourceNotFoundException|InvalidVolume\.NotFound)\)"
 IMAGE = "/aws/service/canonical/ubuntu/server/24.04/stable/current/{}/hvm/ebs-gp3/ami-id"
@@ -267,6 +267,23 @@ class AWS(Provider):
 
     def machine_count(self) -> int:
         return len(self._instances(self.in_cluster))
+
+    def running_machines(self) -> list[Machine]:
+        listed = self.cli.quick_json(
+            "ec2", "describe-instances",
+            "--filters", "Name=instance-state-name,Values=running", self.in_cluster,
+        )
+        return [
+            Machine(instance["InstanceId"], tags.get("dst-role", ""), instance["LaunchTime"])
+            for reservation in listed["Reservations"]
+            for instance in reservation["Instances"]
+            for tags in [{tag["Key"]: tag["Value"] for tag in instance["Tags"]}]
+        ]
+
+    def console_output(self, machine: Machine) -> str:
+        # Without --latest, the output ends shortly after the instance's start. The CLI decodes the Base64.
+        result = self.cli.quick_json("ec2", "get-console-output", f"--instance-id={machine.name}", "--latest")
+        return str(result.get("Output") or "")
 
     def roll_arguments(self, groups: Sequence[str], health: Sequence[str]) -> list[list[str]]:
         # Launch hooks do the health checks, and the script orders the groups.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import base64
 import json
 import os
@@ -12,7 +13,7 @@ from typing import Any, ClassVar
 from .console import Failure, say, warn
 from .deployment import NAME_TAG, Deployment, Package, StateDirectory
 from .process import CLI, SLOW_COMMAND_SECONDS, CommandFailed, capture
-from .provider import Demand, InstanceType, Provider, Quota
+from .provider import Demand, InstanceType, Machine, Provider, Quota
 
 AZ = CLI(
     "az", ["--only-show-errors"], "--output=json",
@@ -223,12 +224,35 @@ class Azure(Provider):
         machines = AZ.find_json("vm", "list", self.in_group) or []
         return sum((item.get("tags") or {}).get("dst-cluster") == self.cluster for item in machines)
 
+    def running_machines(self) -> list[Machine]:
+        return [
+            Machine(item["name"], tags.get("dst-role", ""), item.get("timeCreated") or "")
+            for item in AZ.quick_json("vm", "list", self.in_group)
+            for tags in [item.get("tags") or {}]
+            if tags.get("dst-cluster") == self.cluster
+            and item.get("provisioningState") not in ("Creating", "Deleting")
+        ]
+
+    def console_output(self, machine: Machine) -> str:
+        # As JSON, the CLI fails on a log that is not valid UTF-8. As TSV, it prints a Python bytes
+        # literal, or plain text if the log is in a storage account of the operator's.
+        output = AZ.quick_text(
+            "vm", "boot-diagnostics", "get-boot-log", f"--name={machine.name}", self.in_group, "--output=tsv"
+        )
+        if not output.startswith(("b'", 'b"')):
+            return output
+        try:
+            return bytes(ast.literal_eval(output)).decode(errors="replace")
+        except (SyntaxError, TypeError, ValueError):
+            raise Failure("az returned a malformed boot log") from None
+
     def roll_arguments(self, groups: Sequence[str], health: Sequence[str]) -> list[list[str]]:
         return [["--resource-group", self.group, "--outdated", group, *health] for group in groups]
 
     def boot_log_hint(self) -> str:
         return (
             f"  az vm list --resource-group {self.group} --output table\n"
+            f"  az vm boot-diagnostics get-boot-log --resource-group {self.group} --name MACHINE\n"
             f"  az vm run-command invoke --resource-group {self.group} --name MACHINE"
             " --command-id RunShellScript"
             " --scripts 'tail /var/log/cloud-init-output.log; journalctl -n 20 -u dstnode*'"

@@ -9,7 +9,7 @@ from typing import Any, ClassVar
 from .console import Failure, say
 from .deployment import NAME_TAG, ROLES, Deployment, Package, StateDirectory
 from .process import CLI, SLOW_COMMAND_SECONDS, CommandFailed
-from .provider import Demand, InstanceType, Provider, Quota
+from .provider import Demand, InstanceType, Machine, Provider, Quota
 
 SERVICES = ("cloudresourcemanager", "compute", "iam", "secretmanager", "storage")
 # gcloud copies its output, which includes access tokens, into log files.
@@ -188,6 +188,25 @@ class GCP(Provider):
 
     def machine_count(self) -> int:
         return len(self._labelled("dst-cluster", "compute", "instances"))
+
+    def running_machines(self) -> list[Machine]:
+        listed = self.cli.quick_json(
+            "compute", "instances", "list", f"--filter=labels.dst-cluster={self.cluster}"
+        )
+        return [
+            Machine(
+                item["name"], labels.get("dst-role", ""), item["creationTimestamp"],
+                _last_segment(item["zone"]),
+            )
+            for item in listed
+            for labels in [item.get("labels", {})]
+            if labels.get("dst-cluster") == self.cluster and item["status"] == "RUNNING"
+        ]
+
+    def console_output(self, machine: Machine) -> str:
+        return self.cli.quick_text(
+            "compute", "instances", "get-serial-port-output", machine.name, f"--zone={machine.zone}"
+        )
 
     def launch_errors(self) -> list[str]:
         return [

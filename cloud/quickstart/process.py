@@ -17,6 +17,7 @@ from .console import Failure, say, wait_for
 COMMAND_SECONDS = 900
 SLOW_COMMAND_SECONDS = 3600
 PROPAGATION_SECONDS = 900
+QUICK_COMMAND_SECONDS = 30
 
 
 class CommandFailed(Failure):
@@ -128,6 +129,15 @@ class CLI:
 
     def json(self, *arguments: str, seconds: int = COMMAND_SECONDS) -> Any:
         output = self.text(*arguments, self.json_argument, seconds=seconds)
+        return parse_json(output, f"{self.program} {arguments[0]}")
+
+    def quick_text(self, *arguments: str) -> str:
+        """One short attempt, for a diagnosis that must not hold up a wait."""
+        command = [self.program, *arguments, *self.common_arguments]
+        return capture(command, self.environment, QUICK_COMMAND_SECONDS)
+
+    def quick_json(self, *arguments: str) -> Any:
+        output = self.quick_text(*arguments, self.json_argument)
         return parse_json(output, f"{self.program} {arguments[0]}")
 
     def find(self, *arguments: str, seconds: int = COMMAND_SECONDS) -> str | None:

@@ -25,6 +25,20 @@ class InstanceType:
 
 
 @dataclass(frozen=True)
+class Machine:
+    name: str
+    role: str
+    # An ISO 8601 time. On Google Cloud, a recreated machine has the name of its predecessor.
+    created: str
+    # Only where the cloud needs it to find the machine.
+    zone: str = ""
+
+    @property
+    def label(self) -> str:
+        return self.name if self.role in self.name else f"{self.role} {self.name}"
+
+
+@dataclass(frozen=True)
 class Demand:
     """Resources that do not exist yet."""
 
@@ -143,6 +157,14 @@ class Provider(ABC):
 
     @abstractmethod
     def machine_count(self) -> int: ...
+
+    @abstractmethod
+    def running_machines(self) -> list[Machine]:
+        """The cluster's machines that have a console to read."""
+
+    @abstractmethod
+    def console_output(self, machine: Machine) -> str:
+        """The recent output of the machine's serial console, which is untrusted."""
 
     @abstractmethod
     def roll_arguments(self, groups: Sequence[str], health: Sequence[str]) -> list[list[str]]:

@@ -152,8 +152,8 @@ class Terraform:
         self._capture("state", "rm", PROTECTION)
         return self.plan()
 
-    def apply_plan(self) -> None:
-        self._run("apply", "next.tfplan")
+    def apply_plan(self, on_tick: Callable[[], None]) -> None:
+        self._run("apply", "next.tfplan", on_tick=on_tick)
 
     def outputs(self) -> dict[str, Any]:
         return {name: item["value"] for name, item in self._json("output", "-json").items()}
@@ -190,13 +190,18 @@ class Terraform:
         start = re.search(r"^\{", output, re.MULTILINE)
         return parse_json(output[start.start():] if start else output, f"terraform {arguments[0]}")
 
-    def _run(self, verb: str, *arguments: str) -> None:
+    def _run(self, verb: str, *arguments: str, on_tick: Callable[[], None] = lambda: None) -> None:
         """Output goes to a file, not a pipe, so Terraform can finish if this process is killed."""
         command = ["terraform", f"-chdir={self.root}", verb, "-input=false", "-no-color"]
         with self.log.open("ab") as output, self.log.open("rb") as reader:
             reader.seek(0, os.SEEK_END)
             progress = _Progress(lambda: reader.read().decode(errors="replace"))
-            code = supervise([*command, *arguments], self._environment(), output, progress.update)
+
+            def tick() -> None:
+                progress.update()
+                on_tick()
+
+            code = supervise([*command, *arguments], self._environment(), output, tick)
         if code != 0:
             raise Failure(f"terraform {verb} failed; the log is {self.log}\n{progress.errors}")
 

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from . import build, health, machine_os, package, preflight, secret_store
+from .boot_watch import BootWatch
 from .console import Failure, run_command, say, wait_for, warn
 from .deployment import (
     CLOUD,
@@ -49,6 +50,7 @@ class Up:
         self.deployment = provider.deployment
         self.state = provider.state
         self.terraform = Terraform(self.state, provider.name, provider.terraform_credentials)
+        self.boots = BootWatch(provider)
 
     def run(self, given: Package | None) -> None:
         deployment = self.deployment
@@ -193,7 +195,10 @@ class Up:
         deployment.launched = digest
         self.state.save(deployment)
         say(f"resources to change: {len(changes)}" if changes else "the infrastructure is current")
-        self.terraform.apply_plan()
+        try:
+            self.terraform.apply_plan(self.boots.poll)
+        except Failure as failure:
+            raise Failure(f"{failure}{self.boots.summary()}") from None
         return self.terraform.outputs()
 
     def _variables(
@@ -247,9 +252,10 @@ class Up:
         script = self.terraform.modules / self.provider.name / "roll"
         environment = {**os.environ, "PYTHONPATH": str(CLOUD)}
         for arguments in self.provider.roll_arguments([groups[role] for role in roles], check):
-            if supervise([str(script), *arguments], environment) != 0:
+            if supervise([str(script), *arguments], environment, on_tick=self.boots.poll) != 0:
                 raise Failure(
                     f"the roll stopped. Run `{self._command('up')}` to resume it{self._way_back()}"
+                    f"{self.boots.summary()}"
                 )
         deployment.needs_roll = False
         self.state.save(deployment)
@@ -271,8 +277,11 @@ class Up:
                 f"Only {', '.join(networks)} may connect. To see what the machines report:\n"
                 f"{self.provider.boot_log_hint()}\n"
                 f"The machines keep running. `{self._command('down')}` removes them. Run"
-                f" `{self._command('up')}` to keep waiting{self._way_back()}"
+                f" `{self._command('up')}` to keep waiting{self._way_back()}{self.boots.summary()}"
             )
+        if not deployment.served:
+            # A node serves even if it cannot complete its launch hook, until the group discards it.
+            self.boots.show_new_reasons()
         say("the cluster is healthy; stored an object and read it back")
         previous = deployment.served[-1] if deployment.served else chosen
         if previous.sha256 != chosen.sha256 and previous.release == chosen.release:
@@ -290,6 +299,7 @@ class Up:
 
     def _obstacle(self, gateway: Gateway, chosen: Package) -> str | None:
         deployment = self.deployment
+        self.boots.poll()
         try:
             report = gateway.status()
         except Failure as failure:

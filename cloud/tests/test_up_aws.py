@@ -151,6 +151,8 @@ class UpAwsTests(UpCase):
         output = self.up(f"--endpoint={self.start_cluster()}", "--timeout=600")
         self.assertIn("the infrastructure is current", output)
         self.assertIn("stored an object and read it back", output)
+        self.assertIn("aws ec2 get-console-output", (self.home / "calls").read_text())
+        self.assertNotIn("cannot read the console", output)
         for role in ("coordinator", "storage"):
             with self.assertRaisesRegex(ClientError, "retention trigger is set to retain"):
                 self.moto.client("autoscaling").delete_auto_scaling_group(

@@ -3,7 +3,7 @@
 import json
 
 import fake_auto_scaling
-from up_stand_ins import Refused, create, present, read
+from up_stand_ins import Refused, console, create, machines, present, read
 
 ZONES = [f"eu-west-1{letter}" for letter in "abc"]
 
@@ -22,6 +22,11 @@ def autoscaling(account: dict, operation: str, words: list[str], flags: dict) ->
 
 
 def ec2(account: dict, operation: str, words: list[str]) -> object:
+    instances = [{
+        "InstanceId": machine["name"],
+        "LaunchTime": machine["created"],
+        "Tags": [{"Key": key, "Value": value} for key, value in machine["tags"].items()],
+    } for machine in machines(account) if machine["is_running"] or "pending" in " ".join(words)]
     instance_type = {
         "ProcessorInfo": {"SupportedArchitectures": ["x86_64"]},
         "VCpuInfo": {"DefaultVCpus": 2},
@@ -32,7 +37,7 @@ def ec2(account: dict, operation: str, words: list[str]) -> object:
         "describe-instance-type-offerings": {"InstanceTypeOfferings": [{"Location": z} for z in ZONES]},
         "describe-instance-types": {"InstanceTypes": [instance_type]},
         "describe-availability-zones": {"AvailabilityZones": zones},
-        "describe-instances": {"Reservations": [{"Instances": [{}] * account["machines"]}]},
+        "describe-instances": {"Reservations": [{"Instances": instances}]},
         "describe-volumes": {"Volumes": []},
     }[operation]
 
@@ -61,6 +66,9 @@ def aws(account: dict, words: list[str], flags: dict) -> object:
             return {"Parameter": {"Value": "ami-1"}}
         case ["autoscaling", operation, *rest] | ["ec2", "describe-launch-templates" as operation, *rest]:
             return autoscaling(account, operation, rest, flags)
+        case ["ec2", "get-console-output"] if "latest" in flags:
+            output = console(account, flags["instance-id"]).decode(errors="replace")
+            return {"InstanceId": flags["instance-id"]} | ({"Output": output} if output else {})
         case ["ec2", operation, *rest]:
             return ec2(account, operation, rest)
         case ["secretsmanager", operation, *_]:

@@ -37,7 +37,7 @@ class StandInCase(UpCase):
         account |= {name: [] for name in ("calls", "failures", "rolled")}
         account |= {name: [] for name in ("services", "roles", "deleted")}
         account |= {name: {} for name in ("stores", "secrets", "packages", "groups", "disks")}
-        account |= {"running": {}, "scaling_groups": {}}
+        account |= {"running": {}, "scaling_groups": {}, "consoles": {}}
         self.file.write_text(json.dumps(account | {"endpoint": self.gateway.url}))
 
     def up(self, *arguments: str, **expected: int) -> str:

@@ -2,8 +2,12 @@
 
 Each call loads the JSON file that ACCOUNT names, appends itself to "calls", and saves it. Commands,
 flags, output fields and error texts follow the sources of gcloud 528 and Azure CLI 2.91.
+
+"consoles" maps the names of running machines to files with their serial output. Any further machines
+are still being created.
 """
 
+import fcntl
 import json
 import os
 import sys
@@ -36,6 +40,24 @@ def create(table, name, value):
     table[name] = value
 
 
+def machines(account: dict) -> list[dict]:
+    running = list(account["consoles"]) if account["machines"] else []
+    names = running + [f"new-{index}" for index in range(len(running), account["machines"])]
+    return [{
+        "name": name,
+        "is_running": name in running,
+        "created": "2030-01-02T03:04:05+00:00",
+        "tags": {
+            "dst-cluster": account["cluster"],
+            "dst-role": next((role for role in ROLES if role in name), "coordinator"),
+        },
+    } for name in names]
+
+
+def console(account: dict, name: str) -> bytes:
+    return read(present(account["consoles"], name, f"{name} was not found")).encode("latin-1")
+
+
 def gcloud_compute(account, words, flags):
     match words:
         case ["machine-types", "list"]:
@@ -54,7 +76,15 @@ def gcloud_compute(account, words, flags):
         case ["project-info", "describe"]:
             return {"quotas": [{"metric": "NETWORKS", "limit": 5.0, "usage": 1.0}]}
         case ["instances", "list"]:
-            return [{"labels": {"dst-cluster": account.get("cluster")}}] * account["machines"]
+            return [{
+                "name": machine["name"],
+                "labels": machine["tags"],
+                "creationTimestamp": machine["created"],
+                "status": "RUNNING" if machine["is_running"] else "STAGING",
+                "zone": "https://www.googleapis.com/compute/v1/projects/p/zones/europe-west1-b",
+            } for machine in machines(account)]
+        case ["instances", "get-serial-port-output", name] if flags["zone"] == "europe-west1-b":
+            return console(account, name).decode(errors="replace") + "\n"
         case ["instance-groups", "managed", "list-errors", _]:
             error = account.get("launch_error")
             return [{"error": {"message": error}, "timestamp": "2030-01-02T03:04:05Z"}] if error else []
@@ -136,7 +166,16 @@ def az_vm(account, words, flags):
         case ["image", "show"]:
             return {"name": f"24.04.{account['image']}"}
         case ["list"]:
-            return [{"tags": {"dst-cluster": account.get("cluster")}}] * account["machines"]
+            return [{
+                "name": machine["name"],
+                "tags": machine["tags"],
+                "timeCreated": machine["created"],
+                "provisioningState": "Succeeded" if machine["is_running"] else "Creating",
+            } for machine in machines(account)]
+        case ["boot-diagnostics", "get-boot-log"]:
+            # The log is a page blob, padded with zeros. The command returns it as bytes.
+            log = console(account, flags["name"]) + bytes(100)
+            return f"{log!r}\n" if flags["output"] == "tsv" else json.dumps(log.decode())
     raise Refused(f"the stand-in does not know {words}")
 
 
@@ -291,6 +330,8 @@ def injected_failure(account, line):
 
 def main(**more_programs):
     program, arguments = os.path.basename(sys.argv[0]), sys.argv[1:]
+    # cloud/up reads consoles while Terraform or a roll runs. The lock lasts until this process exits.
+    fcntl.flock(os.open(os.path.dirname(os.environ["ACCOUNT"]), os.O_RDONLY), fcntl.LOCK_EX)
     account = json.loads(read(os.environ["ACCOUNT"]))
     account["calls"].append([program, *arguments])
     words = [argument for argument in arguments if not argument.startswith("-")]
