@@ -1,7 +1,7 @@
 # The user-data of one role, the same on all clouds. No provider, no resources.
 locals {
   # Without empty lines, and indented by two spaces: EC2 and CloudFormation limit the size.
-  scripts = { for name in ["prepare-disk", "fetch-secrets", "install"] : name =>
+  scripts = { for name in ["prepare-disk", "fetch-secrets", "install", "report-boot"] : name =>
     replace(replace(file("${path.module}/${name}"), "/(?m)^\n/", ""), "    ", "  ")
   }
 
@@ -49,6 +49,7 @@ locals {
     prepare_disk  = local.scripts["prepare-disk"]
     fetch_secrets = local.scripts["fetch-secrets"]
     install       = local.scripts["install"]
+    report_boot   = local.scripts["report-boot"]
   })
 
   # Comments would be a third of the size. Theirs is the only # that a space or the line's end follows.

@@ -129,13 +129,21 @@ class PrivatePackageTests(ScriptCase):
         self.install("s3://my.bucket/other.deb", code=3)
         self.assertFalse((self.directory / "dstnode.env").exists())
 
-    def test_the_log_uploader_is_set_up_after_the_node(self):
+    def test_the_log_uploader_starts_although_the_download_fails(self):
         (self.directory / "log-url").write_text("https://logs.example:9428/insert/journald")
         self.stand_in("systemctl", '[ "$1" != cat ]')
-        self.install("gs://bucket/gcs/d.deb")
+        self.install("s3://my.bucket/other.deb", code=3)
         calls = self.called()
-        after = calls[calls.index("systemctl restart --no-block dstnode.service") :]
-        self.assertTrue(any(call.endswith("install systemd-journal-remote") for call in after), after)
-        self.assertEqual(after[-1], "systemctl restart --no-block systemd-journal-upload.service")
+        before = calls[: calls.index("systemctl restart --no-block systemd-journal-upload.service")]
+        self.assertTrue(any(call.endswith("install systemd-journal-remote") for call in before), before)
         written = (self.directory / "systemd/journal-upload.conf.d/dstnode.conf").read_text()
         self.assertIn("[Upload]\nURL=https://logs.example:9428/insert/journald\n", written)
+
+    def test_the_node_does_not_wait_for_the_log_uploader(self):
+        (self.directory / "log-url").write_text("https://logs.example")
+        self.stand_in("systemctl", '[ "$1" != cat ]')
+        self.stand_in("apt-get", 'case $* in *journal-remote) [ -e "$D/dstnode.env" ] ;; esac')
+        self.install("gs://bucket/gcs/d.deb")
+        calls = self.called()
+        self.assertIn("systemctl restart --no-block dstnode.service", calls)
+        self.assertEqual(calls[-1], "systemctl restart --no-block systemd-journal-upload.service")

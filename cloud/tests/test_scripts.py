@@ -67,6 +67,19 @@ class FetchSecretsTests(ScriptCase):
         self.assertTrue((self.secrets / "root-secret-key").exists())
 
 
+class ReportBootTests(ScriptCase):
+    def test_the_console_gets_each_line_and_the_readiness(self):
+        self.stand_in("journalctl", "printf '%s\\n' 'no disk' 'a %s \\\\ b'")
+        self.stand_in("dstnode", '[ "$(grep -c ^dstnode "$D/calls")" -ge 3 ]')
+        self.stand_in("sleep")
+        console = self.directory / "console"
+        done = self.run_script(COMMON / "report-boot", DST_CONSOLE=str(console), DST_RUNTIME=str(self.bin))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        first, *others = console.read_text().splitlines()
+        self.assertEqual(first, "dstnode-boot: started")
+        self.assertCountEqual(others, [f"dstnode-boot: {text}" for text in ("no disk", "a %s \\\\ b", "ready")])
+
+
 class InstallTests(ScriptCase):
     def setUp(self):
         super().setUp()
@@ -95,6 +108,18 @@ class InstallTests(ScriptCase):
             self.assertEqual(sum(call.startswith("curl") for call in self.called()), attempts)
             self.assertFalse((self.etc / "dstnode.env").exists())
 
+    def test_standard_error_has_only_reasons_and_no_signature(self):
+        self.stand_in("apt-get", 'echo "W: harmless" >&2; case $* in *.deb) echo "needs libfoo"; exit 100 ;; esac')
+        for curl, reason in (
+            ("true", "apt-get install failed: W: harmless needs libfoo"),
+            ("echo 'error: 403' >&2; false", "cannot download https://example.com/d.deb: error: 403"),
+        ):
+            self.stand_in("curl", curl)
+            done = self.install(
+                "https://example.com/d.deb?sig=secret", hashlib.sha256().hexdigest(), DST_INSTALL_ATTEMPTS="1"
+            )
+            self.assertEqual(done.stderr.splitlines()[0].strip(), f"dstnode-install: {reason}")
+
     def test_an_image_that_has_all_needs_no_package_server(self):
         self.stand_in("dstnode")
         done = self.install("", "")
@@ -102,7 +127,7 @@ class InstallTests(ScriptCase):
         # systemd knows the drop-in before there is a configuration to start with.
         self.assertEqual(self.called(), [
             "systemctl daemon-reload",
-            "systemctl enable dstnode.service", "configured",
+            "systemctl enable --no-reload dstnode.service", "configured",
             "systemctl restart --no-block dstnode.service", "configured",
         ])
 
@@ -118,5 +143,6 @@ class InstallTests(ScriptCase):
         self.assertEqual(len(installs), 1, self.called())
         self.assertRegex(installs[0], r" install /\S+\.deb$")
         self.assertEqual(sum(call.startswith("curl") for call in self.called()), 2)
-        self.assertIn("trying again", done.stderr)
+        self.assertIn("trying again", done.stdout)
+        self.assertIn(f"is {hashlib.sha256(b'wrong').hexdigest()}, but deb_sha256 is", done.stderr)
         self.assertTrue((self.etc / "dstnode.env").exists())

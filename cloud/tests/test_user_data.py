@@ -64,7 +64,7 @@ class UserDataTests(unittest.TestCase):
         url, sha256 = "https://example.com/dstnode.deb", "0123456789abcdef" * 4
         text = rendered("gcp", "storage", deb_url=url, deb_sha256=sha256)
         user_data.check(self, text, "storage", "gcp")
-        self.assertIn(f'- [/usr/local/sbin/dstnode-install, "{url}", "{sha256}"]', text)
+        self.assertIn(f', /usr/local/sbin/dstnode-install, "{url}", "{sha256}"]', text)
 
     def test_systemd_takes_the_units(self):
         """With the package's own unit, in a root of their own: no word from systemd is allowed."""
@@ -74,6 +74,7 @@ class UserDataTests(unittest.TestCase):
                 shutil.copytree("/lib/systemd/system", Path(root, "lib/systemd/system"), symlinks=True)
                 Path(root, "usr/bin").mkdir(parents=True)
                 Path(root, "usr/bin/dstnode").touch(mode=0o755)
+                Path(root, "usr/bin/timeout").touch(mode=0o755)
                 Path(root, "bin").mkdir()
                 Path(root, "bin/sh").touch(mode=0o755)
                 for path, content in user_data.files(rendered("aws", role)).items():
@@ -84,7 +85,7 @@ class UserDataTests(unittest.TestCase):
                 shutil.copy(PACKAGING / "systemd/dstnode.service", units)
                 done = user_data.run(
                     "systemd-analyze", "verify", "--man=no", "--recursive-errors=no",
-                    f"--root={root}", "dstnode.service", "dstnode-secrets.service",
+                    f"--root={root}", "dstnode.service", "dstnode-secrets.service", "dstnode-report.service",
                     *([] if role == "gateway" else ["dstnode-disk.service"]),
                 )
                 said = [line for line in done.stderr.splitlines() if "dstnode" in line]

@@ -18,6 +18,7 @@ SCRIPTS = {
     "/usr/local/sbin/dstnode-install",
     "/usr/local/sbin/dstnode-fetch-secrets",
     "/usr/local/sbin/dstnode-prepare-disk",
+    "/usr/local/sbin/dstnode-report-boot",
 }
 # Settings that would hold a secret itself; references and names of files are in other places.
 SECRET_SETTINGS = re.compile(
@@ -69,8 +70,22 @@ def check(test, text, role, cloud):
     test.assertEqual({name for name in written if "sbin" in name}, scripts_of(role))
     check_settings(test, settings(text), role, cloud)
     check_secrets(test, text, written)
-    for program, *_ in document["runcmd"]:
-        test.assertIn(program, written)
+    check_reporting(test, document["runcmd"], written)
+
+
+def check_reporting(test, commands, written):
+    """The console's reporter starts first, and each script's errors are warnings that it selects."""
+    report, install = commands
+    test.assertEqual(report[:3], ["systemctl", "enable", "--now"])
+    test.assertIn(f"/etc/systemd/system/{report[-1]}", written)
+    test.assertEqual(install[:4], ["systemd-cat", "-t", "dstnode-install", "--stderr-priority=warning"])
+    test.assertIn(install[4], written)
+    reporter = "/usr/local/sbin/dstnode-report-boot"
+    for script in SCRIPTS - {reporter}:
+        test.assertIn(f"SYSLOG_IDENTIFIER={Path(script).name} ", written[reporter])
+    for path, text in written.items():
+        if path.endswith(("-secrets.service", "-disk.service")):
+            test.assertIn("SyslogLevel=warning\n", text)
 
 
 def scripts_of(role):
@@ -103,6 +118,9 @@ def check_secrets(test, text, written):
         name, reference = line.split()
         test.assertRegex(reference, rf"^{REFERENCE.pattern}$")
         names.append(name)
+    # Without DISCOVERY_AZURE_CLIENT_ID, a machine with two identities gets no secret.
+    unit = written["/etc/systemd/system/dstnode-secrets.service"]
+    test.assertIn("EnvironmentFile=-/etc/dstnode/dstnode.env\n", unit)
     dropin = written["/etc/systemd/system/dstnode.service.d/cloud.conf"]
     loaded = re.findall(r"(?m)^LoadCredential=(.*)$", dropin)
     test.assertEqual(loaded, ["", *(f"{name}:/run/dstnode-secrets/{name}" for name in names)])

@@ -226,45 +226,69 @@ Mappings:
           permissions: "0755"
           encoding: gz+b64
           content: |
-            H4sIAAAAAAACA41YbXfaOBb+zq+445IQsisbSKen4y6dYRLacjZNcgLZ7WxIOYotQBNbopZM3v/7XsmyoTRpe057sKyr+/rcR9d5
-            8UtwyUWg5jXFNBCW1/Is6dbv2yF5rKk57fz6Clcds4qkmPJZnlHNpcCXB8PRZP/46N3g/dlpbzQ4PgpJwHQUxEoLGbPH2oJGV3TG
-            uvWd9EqzdAGEqHw65TddP2aXzZrO6AIaWQpkCl7dSXsN6H8ajGp0oXeacF8DOOj/OegdTd6dHh+N+kcHXSEFF5plNNJ8yQAFycz4
-            /gXILRAJBydXszA8lNFVGI54ymSuu3utFoxRF1iBhRE4Xpg4VBh2CZnKLGLEBCiTGH35w6s91lCp8yDCnKDzU8rNj+IJE9o8zOU1
-            YVkmM1zgYcEiTXRhEdotI7FgLCYJTzm+qNZGBF61Sjsp0zSmmhpjYCMhQi4yeXMLjd2GlXoDj7UpZ0lsZTTai6ExFg14AMViIAI8
-            Ffi7Y6/eHnuwGwI+jnfOP4+9i91xc+z5u8G4HSw8lJ9lbAG+VZjJdKL2XIw8jZUrau+/w8ng48Fwgtk+OR4cjUIy13oRBkH71W9+
-            59eXvvt9DBKqmdJ4XMsrJkylXTBAPsHJ2QjIB2h8IvRaERZ1SLlLrDjROiGKYeZiFWJCTKzGjYAueGAlvCY8PEDGdJ4JaKMZVGJT
-            wKK5BO85xSHUi+MY78qhD/AHKS3U2zangLpnFs07qAXiW0FTHgVcKE0FIoLHWGmub4NYRnlqqv4Atg7uXBO2ty2qMpkwp8QYJMZi
-            wGkaYHh5hhpIlDGrjCYqqI5dsVvljnk/ca5uzHyTE1Ric7LIsC2msKUwSKPYq5z1qnAjqhjUC+eBC4gE2W1CLFPKRZem9E4KTKkf
-            ydSPBLx5A8/smi2maIQqndlGrlgG3pYKt5Q3FnNGY7O+ITS9I1U0rjxWpOE60qvvoLvQiyKm1L/Z7SBueuXLIcP4dbW12hgZRbh8
-            sCqKrikICgg+GlwoPlu+BA8fQ/QhdFGHas9DAWzRBXbpinacM2Bw4rxGfRpTTwoaRFDtFE8qT+FfQcyWgciTBLMcoSYSAXn1srnS
-            462aabi30UoKe0nt+c4lv16k+DGo3yPTvFB7uP1oqOGa6/nE5sx1adlm67VurwpNbaKKE5swUXM+1baFTOv0cj2XGb+zZB7Cn4xm
-            WK5V29iM2o55KleOuSyDzCLlnEPrMhe668iifv9+vz/52B/1Dnqj3uTD8RCjL9vRn0k5S5hvmVzQ5DFAVKEV9tEJBMt21YfYDdmS
-            Yz86CwqNrVJjILHe5Y1SBXmX0KXMQnhvbRl6cQqweFOaJ7pkGa+Coq3Z+/2TyXB0fNp733+qcFpmmAUXAXKV7YiyeDNVFs9m5zKR
-            ly49lnnJlxs4GAz3j//TP/3LJOfD8UGX3uUZQ+Nf3bDlPeozsfQFu/ZK0livPVqsSN2obpROnlNy1yK/If37xoUxupixsX/NRSyv
-            1RgV6uD88+8XeMF8DZMo4Yh5hJi7WBoq+LxyuPe/s9P+ZP9w0D8aTQYH3WC8XRyY8LgbLBo/DKK5cdVYfT952ZRFDipalhRh3Cmq
-            iIq/5Cy77XpYErJkmTLE3mm1X5NWh7Ta2xlTMsd73uJTbe31tjrv8F9ZTlsEU0l8Vy+C8n4OZyHeyDkrb6/f69YNAyojdENSVXoT
-            QqfVaZMWevSq4aqHQMGKiETSuJw2LEebkYOboCwbIA276xqZ12BJrb3EDizeli9MxU1ZC1pMZGRrgY84VWgJjSIDjWda22LK6rMM
-            j0DGucf5VpCHKyqx/ZkkyIztN8hAN6DnDIqBiF5KM5sJc1MuEhox3OMKUhrNuUAzb7c7Rt2NGYzQBAIwuy1pRJthUatuC89Oc4U3
-            X7eF77Fvcf4q7rJY2laoROs7O+Uz/APazabdPjdXXaEBSGJnsguTFzvIecZZFzbmXAip4ZKBiwnBjxmzPvPUJKZUWJkxCh1fDI6G
-            o97h4aQ3GvU/noyGIem8ft169NatrQ5WD2aDxYXmZxKLWeFiBnSG14O5r/daoMrkITQShn2/4cRJ72zYD8ke2kehWAqG+XUKJ/jf
-            ZdmO+8TATaapqRNZQno1Vf7NVMHbtdvtwYla0gfcRRDNDAPzKebDjJ4FYi7emPIL69iaTjs7P6/PbkeURCzTfMojM08aYCSo/Zd1
-            PS41a6rW7D2TPSHh7PQQ5BRoWel/Wkya0tuywpwqFFshEta5cMrLMOsvgMw0OPw8FzZ+ikC+QEpgG6T6lKKNc87pIivPnX7abMkf
-            G8fKtNSLqQVg1eRYg2qSwblpzqIr/P2Sc6zMppKvnVupeMCRs+pP7L+q02z/4WVVqSlGT4xihcN8YRxmWQnGW4U9EWkDBe1WMfkb
-            6RpHA1II+24IWAdT5+12Gz2xft6vpx+tr/u9qTFjqdTM+OWoB9YapLbyJqYoKFDcOFBLlz++o78j4K0pZoJeJqwEdRnamgBeVppm
-            xbcgQT7HAm0KF4hQ35hM5IxsYOTrGMvkV4mP3W08/GuIBHbw5Fe9kzSVjDO5QF3dunvn9oLv182P8Wh6FXP8ejWkVR7ekDax+LFJ
-            pDPjrX1jbCnz2dA4P7OyF3iHYn8j+AxqnksD3sND9IBl+P3wDgm3S9x6f0U57n0xBI6yHD2LN7eLLKgkMFSlgg3O8iMs1tsfRFWh
-            wSzX4zo/E1xfjMXQ1PzQ/LlgYObiJU3wA6jbGovzYZFElDktkNGlyTW9VdXaCLZbq6+qt1UCv7H6HL7XdxxAv1/Sr048gdgfnEZG
-            +D/RsAc4fxIAAA==
+            H4sIAAAAAAACA41Y+1fbuBL+PX/FrBsIYVdxErqcrnvTbhYCzbkUOCTc272E5ghbSbz4kVpyeBT+9zsjyU5IS2kfB9safZrnNyNe
+            /eJehYkrZxUpFDCRV/Is6lS/tjz2WJEz3v59F9/a9OanySSc5hlXYZrgx/3BcLx3cnzQPzw/6w77J8cec4Xy3UCqJA3EY2XO/Ws+
+            FZ3qVnytRDwHxmQ+mYS3nUYgruoVlfE51LIY2AScqpV2atD71B9WMjHJpdiqw9cKgPBnKTgWmIWJVDyKPKi2HHi32UaBTKg8S6BV
+            eazwubK70lzNc4XH7/f+6nePxwdnJ8fD3vF+J0mTMFEi474KFwJwB5uS9V+A3QFLYf/0eup5R6l/7XnDMBYI1NlpNmGEoKAF5iRw
+            MidPSM/rMDZJM18wclEaBWjNnw6032226rC5abWvGnUc+mLULQ0rlrQhZDY4hU7VFkx4GIkArd1aA3oAhUvAEtil5wyYhNooGyVQ
+            o791B72BGNYbPgYWIzDRW5hEzETRwyy9YSLLUtxO+ifCV0wZo6HVJIm5EAGLwjjED+U7icBuU5uK58RC8YArToeBdiZL0nmW3t5B
+            bbumpd7CY2USiijQMqRugOomNdRdioDMcKTb2B451dbIgW0P8HG0dfF55Fxuj+ojp7HtjlrunOyeZmIODQ2YpfFY7lgbwziQNjO7
+            /x2M+x/3B2MM+OlJ/3josZlSc891W7t/NNq/v27Yn49uxJWQCrer9FoklK7WGGCf4PR8COwD1D4xfiOZ8NusWGVanCkVMSnQc4H0
+            0CFkK6nh8nnoagmnDg8PywyloLe1C0w4nwPGgJvtaO9SoQ/wJytOwPQnF1DSTHVJYoK0IbhLeBz6rq6SBJMyDDDSobpzg9TPY4r6
+            A+g42H2UozqxszQSFoQOZHSiG/LYRfPyDBGYnwkNxiPpltuuxZ2025yf2FelY77xCYJon8wzrMwJbEg0koCdUlmnNNfnWCFVozyE
+            CfgJ265DkMY8TDo85vdpgi5t+Gnc8BN4+xaeWaUlIbmPkPbYGtZeBs6G9DakM0pmggf0fst4fM9Ka2x4tEjNkoJT3UJ1oev7Qsp/
+            i7t+UHeKjwOB9qtyabkwJCB8fdAQpmoMywLDR8oLGU4Xr5EObqSHOnjWak/uOChgiGCFO60yQHlitUY8ha5nhsuJRcyTzGP4lxuI
+            hZvkUYRe9hGJ+cB2X9eXOM6ymAY7a6UksZbkTsOq1KgaFz+61a/INK/kDi4/EjXchGo21j6zVVqU2WqsW8tAc+0os2M9TeQsnKiS
+            N7u5mqVZeK87kgd/CZ5huJZloz2qK+Z7vrLMpRlk6kurHJ6e5onqWLKofj3c640/9obd/e6wO/5wMkDri3JsTNN0GomGbiYJjx5d
+            zCo8RXy0Au6iVdYhVkO2CLEe7QkSD1u6hlJitcprBQQ7iPgizTw41GcRvVgADN6E55EqWMYpU1HH7HDvdDwYnpx1D3vfC5xKM/SC
+            tQC5SldEEbypLIKnvXMVpVfWPZp52Zdb2O8P9k7+0zv7m5zz4WS/w+/zDBtX9cmYUAwDDZEsGom4cQrSWI09nliSOkHXCiUvOLtv
+            sj+Q/hukwghVzMSocRMmQXojRwio3IvP7y+xwTxNEz8KMecxxWxjqUn381Lh7v/Oz3rjvaN+73g47u933NGm2TAOg447r71oRH2t
+            1Wi8n2w2RZDdkpZTjmncNlFE4C+5yO46OACEbCEyScTebrbesGabNVubmZBpjqOGzk+5sdPdaB/gvyKcOggUSfxWNUY5P5dnHnbk
+            XBTd631Vq0FJRUK3LJaFNh60m+0Wa6JGuwX7GbpBGUQSxDH0E9hZbnu7dH9t4h/38OPQ1fRHIcfswjAmUcqDYkTRxE5zSkie0BSC
+            3G17PNI1JaBc+Yhla74WHyhNKBcMl0aprwOIjziKqBRqxm21Z/hAJ6LG020Bsx+HJatbMZhVW2+Rp25BzQSYsYlfpTREJtRP5xH3
+            Ba6FEmLuz8IEcVEdcUuzEwJijmZ3BdMoGoqV7DQNODbHThO/Y2njiGbaXZBq/5ai1a2t4hl+hVa9rpcvqBsaBGCRHtsu6Vg96zmk
+            qTUSPZwkqYIrAXaIxuCgf7TCYUxuKADLYwjQUkr/eDDsHh2Nu8Nh7+PpcOCx9ps3zUdn9bTlxvLBDLAG+ZlJHr0SJlPgU+wg1NJ3
+            miDNBhkJpIU1BU6754Oex3bwbBQK0kSgby3YGP9bD2O3mI+jdCpJPUpv+qYzg5ItjWMKGltAfD2RjduJhHcrDfHBipphHlcxhaZE
+            2uEE/UPTqsmXy7eUC4lWdgVTj9vP4+llnzNfZCqchD6NoJR3EaL/sopjXbUCtXJekZRJCudnR5BOgBeh/k1nJMVexxVmXALee0w+
+            rlDlJCxMqr4CNlVgc+c5E/FiAvlc1/fLQGv7bISMB57b/f1jcabF2ZSa08bG6P32o0kmqj8qioJH7J1LQxvP2IQvBaoEtHKXMhCO
+            uT/p24i+Oa1ph/phxw06T4anFep4Mj3ZCnKqeo8DHXw022yhFLpRcAYfugxXKHRaNcBCNBt/gyvExIvy2GzWKwXOunpPvbvU6wFH
+            6pJckDxKmtDksbyKQsuM1hgGLCQ5psqZY0V2KmUN2Zq6oFvmeoPEdWZCRpAock99ZAlTGq7PIpKTdxLZwVdUBMq+Bewf7G04R7F8
+            TsFq2IlptYwowAiljf66mox47qoT1hEzEadKoJHrA6WRs5188PcAmW3/u7/WsJLkpSBL0Sp0qP1m19wfm9EIcGt8HYR48yVGKzav
+            SZNnGwG1I3uMs3I/2ZA6RS/OtewltmusewwsOfG5oGA2D1ADkeHd4wCZuMPs+96Se+x3082HWY6aBevLxgsycomzpLtGXg0/U/Du
+            BavKSYpe12dBtCoJ1eUoGSieqSP6fUOfBusFj/AG1WmOkouB8STKnOGNHaU6PLrhd7J8J8FWk3z0rvTf9w9dJqBI+FUkXspBnXjf
+            7M3Msfq3HQyHD//6JRzM09X6KocCWGlfleUBAcfETTB9CaQSL14esH8g4FS+sVorbtCLVvPE5MoPbV3bYS0pKaPyf0zcMO1eFAAA
+      ReportBoot: |
+        - path: /usr/local/sbin/dstnode-report-boot
+          permissions: "0755"
+          encoding: gz+b64
+          content: |
+            H4sIAAAAAAACA31Q0U7CMBR931dcJw6NqRMfIduLoFmCkDB4MGJIWS+u2rRL20EI7t9tYTziS9vbc+85557rq3jNZWzKwKAFgnVg
+            6P72Dg5QaS7tBrrMWKkYkrVStg83Zim7EHZ6IaRp2DkM8/nqeTrJp+NRn8QMt3GhpFECm3AAjScDY6m2yIJDAFBLywV8AGHQDs8W
+            k3n25od1LeNWrAnhE6II2hJKpMKWQIhGyvaQHoVkLQQ8pVFvAEyBEYgV9B59IdFJeelje9BAFHyrWksqCisci1/FXRslhNq5h+AS
+            TUKFx06nW15pbvfJjmrJ5Zf7UrWtapsU1MLS0efv+Xj6usqGI+f/JRvNkrPZiwjh0mXh+C93bNAWJTFYaLTmfx3nESuqkTBufuAe
+            FpNsfsYeDOotLxB+HcOu5AKPUQDR4Hc9BebyCTu+DNvM/gDwBcY3DAIAAA==
+      ReportService: |
+        - path: /etc/systemd/system/dstnode-report.service
+          permissions: "0644"
+          content: |
+            [Unit]
+            Description=boot problems of the dstorage node, on the serial console
+
+            [Service]
+            ExecStart=-/usr/bin/timeout 1h /usr/local/sbin/dstnode-report-boot
+
+            [Install]
+            WantedBy=multi-user.target
       FetchSecrets: |
         - path: /usr/local/sbin/dstnode-fetch-secrets
           permissions: "0755"
           encoding: gz+b64
           content: |
-            H4sIAAAAAAACA12R3UvDMBTF3/tXHGPxyZApyGBOQbY+DPyi7R5EpNT2bg22yciHMpz/u+nchvoScu/h/O49yfGReJVK2Cay5MDJ
-            R6207ir+nGZ5kSWTNMmz4naW5SMuyFWitk7pmoSlypCzX1EtDVVOm3XwpPP7fHaXFNNZmkzyh/QpmIxXexM/mFalt1SEUqva/hv2
-            eDPPkhG/+Ip8V9o3DIbD6KORLcFQWYMbqLLriwUZUhVdotYR8AyuwOJeY3jBZoMAd1J5CqIPtxa7NfCzBhYhTxMsBxID59q7lXeh
-            e8gldkzOnewo6DgbdBiLmt6F8m27mw9Q1WiwfdYtfZ94BKWx5WBN7hQLozvEvyI4s5ZqiXJZSsVwfXK+JdqWaBV2+fNcLEi1VhT1
-            B8Ys7j+MRd/Rs+dlyQEAAA==
+            H4sIAAAAAAACA12R3UvDMBTF3/NXHGvxyRAZyGBOQbY+DPyi7R5EpNT2bg22yciHMtz+d9O5DfUl5N7D+d17ktMT8SaVsA2z5MDJ
+            s1Zadx1/TbO8yJJJmuRZcTfL8hEX5CpRW6d0TcJSZcjZLaulocppsw6edP6Qz+6TYjpLk0n+mD4Hk/HqYOJH06r0lopQalXbf8Oe
+            budZMuKXW+a70r7jYjhkn41sCYbKGtxAlV1fLMiQqugKtWbAC7hCFPdahFdsNghwJ5WnIPpwa7FfAz9rYBHyNMFyJEXgXHu38i50
+            j7nEnsm5kx0FHYMOY1HTh1C+bffjAaoajegQdQc/BB5BaewwWJM7x8LoDvGvBM6spVqiXJZSRbg5G+yItiVahVX+vFYUpForYv2B
+            cRT3/xWxb0AW9OzIAQAA
       SecretsService: |
         - path: /etc/systemd/system/dstnode-secrets.service
           permissions: "0644"
@@ -279,6 +303,8 @@ Mappings:
             Type=oneshot
             RemainAfterExit=yes
             ExecStart=/usr/local/sbin/dstnode-fetch-secrets
+            EnvironmentFile=-/etc/dstnode/dstnode.env
+            SyslogLevel=warning
             TimeoutStartSec=infinity
             RuntimeDirectory=dstnode-secrets
             RuntimeDirectoryMode=0700
@@ -293,27 +319,27 @@ Mappings:
           permissions: "0755"
           encoding: gz+b64
           content: |
-            H4sIAAAAAAACA6VXbW/bNhD+rl9xVb3EyqLYDrpui+FuaRsMwdokaBwURRYYtETbhCXSE6m4SZv/vrujZEtJ0Q3YF0cUyefenntO
-            ef6sN1W6ZxeBlQ5iWQaZmMpslFpnCjGXQW5K7SYro7Qbdb68vRxP3p9fnY0nF+enZ+OjuHcril6mpr36wkOwFspNrEyMTm115e3p
-            5Z+Tj8eneGFw2H8IrBNONvcux8fjE0QrSk1I2qQyTpVdPnj7Mp1M5cwUeKfhz0G1F+RqOhr0X/zy088vg1TJbgRfAgCZLAyENdqq
-            kCtReNQj6OyF8GrnkE59Vg4GwUMwK6Sc0K6t7md2mi0hjun6yvLDQopU6TktCrHGX1O6Veng7Pj9yf7408XJ/odz+ArrhcokFHgY
-            4gK0yCW4u5V/MzE6uxtCatACgJrBNYQd2g3h2QjIPtzA16/8enOe9/pwMwS3kBowtU7pUg5hphgmEVZChw0pDfeFyPfQDT1N6c+M
-            f21Bv7QTbe7DcAjSioQxyGB3G/P3QoWwl8rbHhsMKd4E4iwKYQQD73xtgIH/HZMZxYR6jDzHqkH8NxzAzk4b1Ve3cRrfpkZLqqTS
-            KVeyKmSV5D1yUJTO1HlknBlyKB11utvyR9t0rAqk2Qx2f7B/6V18wYebEcdYZx8zX0IXlIQwR6aiBaEBHfI1VRbIwj4InRI/kgW9
-            Qi8gFU74M3lpHWjjYCphXkprZXoUbqyyga1Du+2NQrqyoIiYEdgqgJlRCfMh7PwethkXT/GlPxC2sgHM0UxpLNhse2azVxmpzFT5
-            XhVmyk0HWGiFnI/5Df7NhUsWsRNzhBqE24LfigzZh/AYdgiHr7iMuswyIo8riNkoEiJfZR43TdHvUX1+irKCLQ92qVYjBk5ICEYD
-            IF0p7UijX4Sg7OReFoYbGjycdwQZmiOvYot9qlH24umdkxVqDOwNXawwCqyZyRmEWdFGmt+rVcWIhBgxd8A4N9VtLdcTBGigBJ5d
-            W/U7O/l4FD9wk7O/SCik+zU8Q0HGg20JDP3uxi/UBUyaLw0KGfabsCjV3W6nO81MssRgMMC5dFbdy5cv6qxH0AMf7iCKKsqsMuEZ
-            MwC8Tzh46EUUNVaHtKLnLaE2joQdBgjJnzr1rZcNJ+tWNQVy5L8Idt1FmM4h5GKJOgICaYiFsHfWyZxImi9n9uDzzJJkxO/QNg+z
-            kDugDhytXkPnOReq7+WKm9aKu6oxvUVSin3YNJINA2wdLgUPHzIRNqdRuGkjuk+KgjKUM7tayle1wOX51Yc3J9QjW8g2XhTIzMo2
-            HisUh0M1o0kr01GfHnnkYGffb9rqZlMiYps/S4rlqlU9o8Mn+oVxoIBRsk1DnrodHB1i5mQBrftgvT7YTKJYD/i58gx545/gx4pm
-            34mGKYG6UjVxP2irSR1WQywOX+0MqH7Vjc5vgR+Efo1EDvrRVv+7HofGdFQvLsa85MngRKE2vdXu2mrueraiMlaDdzgMDtlATfZ+
-            Rf327Tq7nFtP5IXJMHGsOjQoHCDTwcwo4Utt1rpJbCZhIvQuDwbS5yHgNwuXx4EzZbKQPAW8e94vLBWbWxM4HjV620Iin6p5aTBD
-            XZ9ipL6tsxZ9C5wQ+UPBT8t2LqFevTt+ffLuSWqD6+3gHEFI3Vm35bb5mlmxJpduQf1N/Efa8eVv+kUt+ey/NWW+TFUB8erRPmsx
-            Nw1++0B8/LgHG83hHW3sVv5SqSwVj6a5LxmTfL+Sk/aQX5syS2GhUp6qjAaxAxYtg8EJp3K5Twp4i7+2VCn+kZ9lAuHV1enbUZ1e
-            WkTh42iofUxZJPih3G1P8v8vR9ikVEqPz7WshYbKSAJe+nCeZNiLytpwBiwsxK3krFAM0AoIhd7j83fSRrC53k8nYYBZm8wLs57Z
-            R0YbKhFUs72bzmjQ00iMaRTi50Id/YjWjxHwQ0SoDGKcV1HQYA//7xIGfli9Ob44fnM6/jT54zWJnW/oPfgVJ+Wg7ydsFL1Xr9Gh
-            6mYvESuRKHd3IPVtGPwD8YPr9YANAAA=
+            H4sIAAAAAAACA6VXbVPbRhD+rl+xKC5YFGGbSdMW17SQMB2mCTDBTCZDGc9ZOts3lnSq7oQDCf+9u3uSLUGadqZfjE539+zbs8+K
+            F1u9qcp6ZuEZaSGUpZeIqUxGsbG6EHPppbrM7CTXKrOjzuc3V+PJu4vr8/Hk8uLsfHwY9u5E0UvUtFdfePRWQtmJkZHOYlNdeXN2
+            9cfkw/EZXhgc9B89Y4WVzb2r8fH4FNGKMiOkTMcyjJVZPjr7Mp5M5UwXeKfhz36156VqOhr0X/70w4+vvFjJbgCfPQAZLTT4NVpe
+            yFwUDvUQOrs+HG0f0KlPysLAe/RmhZQT2jXV/cRMkyWEIV3PDT8spIhVNqdFIVb4q0ublxbOj9+d7o0/Xp7uvb+AL7BaqERCgYch
+            LCATqQR7n7s3E50l90OINVoAUDO4Ab9Duz5sjYDswy18+cKv1+d5rw+3Q7ALmQGm1qqslEOYKYaJhJHQYUMqg4dCpLvoRjaN6c+M
+            f01Bv7QTrO/DcAjSiIgxyGB3E/O3QgW/F8u7Hhv0Kd4IwiTwYQQD53xtgIH/HZMZxYR6ijzHqkH4F+zD9nYb1VW3cRrfxjqTVEmV
+            xVzJqpBVknfJQVFaXeeRcWbIoXjU6W7KH2zSkRdIsxnsfGf+zHbwBR9uRhxinV3MfAldUBL8FJmKFkQG6JCrqTJAFvZAZDHxI1rQ
+            K/QCYmGFO5OWxkKmLUwlzEtpjIwP/bVVNrBxaKe9UUhbFhQRMwJbBTAzKmI++J3f/Dbjwim+dAf8VjaAOZqoDAs225xZ71VGKjNV
+            vvNCT7npAAutkPMhv8G/qbDRIrRijlADf1PwO5Eg+xAew/bh4IjLmJVJQuSxBTEbRUKkeeJw4xj9HtXnpygr2PJgliofMXBEQjAa
+            AOlKaUYZ+kUIykweZKG5ocHBOUeQoSnyKjTYpxnKXji9t7JCDYG9oYsVRoE10ymDMCvaSPMHlVeMiIgRcwuMc1vdzuRqggANFM+x
+            a6N+56cfDsNHbnL2FwmFdL+BLRRkPNiWQN/trv1CXcCkudKgkGG/CYNS3e12utNER0sMBgOcS2vUg3z1ss56AD1w4Q6CoKJMngjH
+            mAHgfcLBQy+DoLE6oBU9bwi1dsTvMIBP/tSpb71sOFm3qi6QIy3B/uXV0T9odt1ImNEhpGKJUgICmYi1MPfGypR4mi5nZv/TzJBq
+            hG/RPM8zn5ugjh0N30DnBdeq7xSL+9aI+6o3nUUSiz1Y95LxPewergbPHzLhNweSv+4kuk+igkqUMsFa4ld1wdXF9fvXp9QmG8g2
+            XuDJxMg2HosUh0Nlo2Er41GfHnnqYHM/rDvrdl0lIpw7S6Jlq1U9pv1nEoZxoIZRsnVDobodnB5iZmUBrftgnESYRKJeD/i58gyp
+            457g+4pp34iGWYHSUvVx32sLSh1WQy8OjrYHVL/qRudXz81Ct0Yue/1gMwK6DocmdVAvLse85OFgRaHW7dVu3Gr0OsKiOFazdzj0
+            DthAzfd+xf727Tq7nFtH5IVOMHEsPDQrLCDTQc8o4ctMr7ImsZmEkch2eDaQRA8BP1u4PBasLqOF5EHg3HN+YanY3IrA8ajONi0k
+            0qmalxoz1HUpRuqbOmvB18AJkb8V3MBs5xLq1dvjk9O3z1Lr3Wxm5wh86s66LTfN18yK0am0C+pv4j/Sji9/1S9qya3/1pTpMlYF
+            hPmTfZZjbhr8/IHw+GkPNprDOdrYrfylUhkqHg10VzIm+V4lJ+05v9JlEsNCxTxYGQ1CCyxaGoMTVqVyjxTwDn9NqWL8Iz/JCPzr
+            67M3ozq9tAj8p9FQ++iyiPBbudse5v9fjrBJqZQOn2tZCw2VkTS8dOE8y7ATlZXmDBhYiDvJWaEYoBUQCr3D50+ltWBzvZ8PQw+z
+            NpkXejUzT4w2VMKrxns3ntGsp6kY0jTEL4Y6+hGtnyLgt4hQCYQ4sgKvwR7+98X33Lx6fXx5/Pps/HHy+wmJnWvoXfgZh+Wg74Zs
+            ELxTJ+hQdbMXiVxEyt7vy+zO9/4GLtfxUYMNAAA=
       DiskService: |
         - path: /etc/systemd/system/dstnode-disk.service
           permissions: "0644"
@@ -326,6 +352,7 @@ Mappings:
             Type=oneshot
             RemainAfterExit=yes
             ExecStart=/usr/local/sbin/dstnode-prepare-disk auto
+            SyslogLevel=warning
             TimeoutStartSec=15min
   # shared user-data: end
 
@@ -673,6 +700,8 @@ Resources:
                 - path: /etc/dstnode/log-url
                   content: "${LogUrl}"
               - !FindInMap [UserData, Files, Install]
+              - !FindInMap [UserData, Files, ReportBoot]
+              - !FindInMap [UserData, Files, ReportService]
               - !FindInMap [UserData, Files, FetchSecrets]
               - !FindInMap [UserData, Files, SecretsService]
               - !FindInMap [UserData, Files, PrepareDisk]
@@ -689,11 +718,13 @@ Resources:
                     AssertPathIsMountPoint=/var/lib/dstorage
 
                     [Service]
+                    RuntimeDirectory=dstnode
                     LoadCredential=
                     LoadCredential=cluster-secret:/run/dstnode-secrets/cluster-secret
                     EnvironmentFile=/run/dstnode-disk/capacity.env
                 runcmd:
-                - [/usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
+                - [systemctl, enable, --now, --no-block, --no-reload, dstnode-report.service]
+                - [systemd-cat, -t, dstnode-install, --stderr-priority=warning, /usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
           # user-data of a coordinator: end
 
   CoordinatorGroup:
@@ -831,6 +862,8 @@ Resources:
                 - path: /etc/dstnode/log-url
                   content: "${LogUrl}"
               - !FindInMap [UserData, Files, Install]
+              - !FindInMap [UserData, Files, ReportBoot]
+              - !FindInMap [UserData, Files, ReportService]
               - !FindInMap [UserData, Files, FetchSecrets]
               - !FindInMap [UserData, Files, SecretsService]
               - !FindInMap [UserData, Files, PrepareDisk]
@@ -847,10 +880,12 @@ Resources:
                     AssertPathIsMountPoint=/var/lib/dstorage
 
                     [Service]
+                    RuntimeDirectory=dstnode
                     LoadCredential=
                     EnvironmentFile=/run/dstnode-disk/capacity.env
                 runcmd:
-                - [/usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
+                - [systemctl, enable, --now, --no-block, --no-reload, dstnode-report.service]
+                - [systemd-cat, -t, dstnode-install, --stderr-priority=warning, /usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
           # user-data of a storage: end
 
   StorageGroup:
@@ -1003,6 +1038,8 @@ Resources:
                     content: "${LogUrl}"
                 - BackupTarget: !If [HasBackups, !Sub "s3://${BackupBucket}/catalogue", ""]
               - !FindInMap [UserData, Files, Install]
+              - !FindInMap [UserData, Files, ReportBoot]
+              - !FindInMap [UserData, Files, ReportService]
               - !FindInMap [UserData, Files, FetchSecrets]
               - !FindInMap [UserData, Files, SecretsService]
               - !Sub |
@@ -1014,11 +1051,13 @@ Resources:
                     After=dstnode-secrets.service
 
                     [Service]
+                    RuntimeDirectory=dstnode
                     LoadCredential=
                     LoadCredential=encryption-key:/run/dstnode-secrets/encryption-key
                     LoadCredential=root-secret-key:/run/dstnode-secrets/root-secret-key
                 runcmd:
-                - [/usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
+                - [systemctl, enable, --now, --no-block, --no-reload, dstnode-report.service]
+                - [systemd-cat, -t, dstnode-install, --stderr-priority=warning, /usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
           # user-data of a gateway: end
 
   GatewayGroup:
