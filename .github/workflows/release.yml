@@ -9,6 +9,9 @@ on:
 permissions:
   contents: read
 
+env:
+  IMAGE: ${{ vars.IMAGE_REPOSITORY }}
+
 defaults:
   run:
     shell: bash
@@ -27,7 +30,9 @@ jobs:
         with:
           persist-credentials: false
       - name: Build
-        run: scripts/release --tag "$GITHUB_REF_NAME" --output "$RUNNER_TEMP/release"
+        run: |
+          scripts/release --tag "$GITHUB_REF_NAME" --output "$RUNNER_TEMP/release" \
+            ${IMAGE:+--image-repository "$IMAGE"}
       - name: Store and read an object with the image
         run: |
           export DSTORAGE_IMAGE=dstorage:${GITHUB_REF_NAME#v}
@@ -52,13 +57,14 @@ jobs:
     timeout-minutes: 30
     permissions:
       contents: write
-    env:
-      IMAGE: ${{ vars.IMAGE_REPOSITORY }}
     steps:
       - uses: actions/download-artifact@v5
       - name: Merge and verify the checksums
         run: |
           mkdir release
+          # Both builds pack the same chart, with different timestamps.
+          rm arm64/dstorage-chart-*.tgz
+          sed -i '/ dstorage-chart-/d' arm64/SHA256SUMS
           mv {amd64,arm64}/dst* release
           cat {amd64,arm64}/SHA256SUMS >release/SHA256SUMS
           cd release
@@ -70,6 +76,8 @@ jobs:
           REGISTRY_TOKEN: ${{ secrets.REGISTRY_TOKEN }}
         run: |
           version=${GITHUB_REF_NAME#v}
+          # An owner's name may have capitals, but an image's may not.
+          IMAGE=${IMAGE,,}
           docker login --username "$REGISTRY_USER" --password-stdin "${IMAGE%%/*}" <<<"$REGISTRY_TOKEN"
           for variant in "" -minio; do
             target=$IMAGE$variant:$version

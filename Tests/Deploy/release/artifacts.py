@@ -1,8 +1,12 @@
 """Installs the files of a release in new containers, with the commands of docs/deploy/releases.md."""
 
 import contextlib
+import functools
+import http.server
 import itertools
+import os
 import re
+import threading
 
 from cluster import wait_until
 from engine import CHECKOUT, docker, run
@@ -57,11 +61,30 @@ def check_tarball_service(test, name):
     test.assertEqual(docker("exec", name, "stat", "--format=%U", "/var/lib/dstorage"), "dstnode")
 
 
-def check_release(test, directory):
-    """The checksums cover all four files, and each serves an object."""
+def check_chart(test, directory, image):
+    """Helm takes the chart from a URL, and every pod runs this image."""
+    script = '. scripts/lib.sh; if install_helm >&2; then echo "$HELM"; fi'
+    helm = run("bash", "-c", script, cwd=CHECKOUT).stdout.strip()
+    if not helm:
+        test.skipTest("helm is not installed: it needs micromamba")
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=directory)
+    with http.server.HTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            (chart,) = directory.glob("dstorage-chart-*.tgz")
+            url = f"http://127.0.0.1:{server.server_port}/{chart.name}"
+            environment = {"HOME": str(directory.parent), "KUBECONFIG": os.devnull}
+            manifests = run(helm, "install", "s3", url, "--dry-run=client", env=environment).stdout
+        finally:
+            server.shutdown()
+    test.assertEqual(set(re.findall(r'(?m)^[ -]*image: "(.*)"$', manifests)), {image})
+
+
+def check_release(test, directory, repository="dstorage"):
+    """The checksums cover all five files. The chart installs, and each of the others serves an object."""
     verified = run("bash", "-ec", documented("verify"), cwd=directory).stdout
-    test.assertEqual(verified.count(": OK"), 4, verified)
-    test.assertEqual(len(list(directory.iterdir())), 5)
+    test.assertEqual(verified.count(": OK"), 5, verified)
+    test.assertEqual(len(list(directory.iterdir())), 6)
     run(CHECKOUT / "packaging/check-systems", *directory.glob("*.deb"))
 
     for kind, system in itertools.product(("tarball", "package"), SYSTEM_IMAGES):
@@ -78,6 +101,8 @@ def check_release(test, directory):
 
     (archive,) = directory.glob("dstorage-image-*")
     tag = "dstorage:" + re.fullmatch(r"dstorage-image-(.+)-\w+\.tar\.gz", archive.name)[1]
+    with test.subTest("chart"):
+        check_chart(test, directory, tag.replace("dstorage", repository))
     variant = tag.replace(":", "-minio:")
     docker("image", "rm", "--no-prune", variant, tag)
     run("bash", "-ec", documented("image"), cwd=directory)

@@ -31,9 +31,10 @@ class Artifacts(unittest.TestCase):
         remove_new_tags(self)
         run(
             RELEASE, "--binary", DSTNODE, "--output", self.output,
+            "--image-repository", "registry.test:5000/Some-Owner/DStorage",
             env={**os.environ, "DPKG_DEB_COMPRESSOR_LEVEL": "0"}, seconds=900,
         )
-        check_release(self, self.output)
+        check_release(self, self.output, "registry.test:5000/some-owner/dstorage")
 
     def test_a_binary_for_newer_systems_is_refused(self):
         remove_new_tags(self)
@@ -56,6 +57,8 @@ class Artifacts(unittest.TestCase):
             ((RELEASE, "--tag", "v0.0.1"), "the tag is v0.0.1, but the sources are version"),
             ((RELEASE, "--output", self.output), "is not empty"),
             ((RELEASE, "--output"), "needs a value"),
+            ((RELEASE, "--image-repository", "owner/name"), "needs REGISTRY/NAME"),
+            ((RELEASE, "--image-repository", "registry.test/name:1"), "without a tag"),
             ((CHECKOUT / "packaging/build-deb", "--container", "--binary", DSTNODE), "choose one"),
             ((CHECKOUT / "docker/build", "--image", "dstorage"), "needs --minio"),
         ):
