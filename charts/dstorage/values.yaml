@@ -130,8 +130,9 @@ podDisruptionBudget:
 
 # /health. It allows three days, because rebuilding a damaged index reads the whole volume.
 startupProbe: {periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 129600}
-# /health
-livenessProbe: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+# /health. An overloaded node responds late, and a restart would not help it. A node that fails the check
+# for 30 s exits by itself, so this only has to detect a process that hangs.
+livenessProbe: {periodSeconds: 10, timeoutSeconds: 30, failureThreshold: 4}
 # /ready?redundancy
 readinessProbe: {periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 3}
 # How long a terminating pod keeps serving, while proxies stop routing to it.

@@ -79,7 +79,7 @@ class PodRunner(threading.Thread):
             )
         self.supervise(container, process)
         if process.poll() is None and "lifecycle" in container:
-            self.execute(*container["lifecycle"]["preStop"]["exec"]["command"], check=False)
+            time.sleep(container["lifecycle"]["preStop"]["sleep"]["seconds"])
         while process.poll() is None:
             run(
                 "docker",

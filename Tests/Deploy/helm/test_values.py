@@ -120,6 +120,20 @@ class Values(ReleaseCase):
         self.assertIn("eks.amazonaws.com/role-arn", first["ServiceAccount", NAME]["metadata"]["annotations"])
         self.assertNotEqual(*(objects["StatefulSet", NAME]["spec"]["template"] for objects in (first, second)))
 
+    def test_overloaded_pod(self):
+        """a late response to /health restarts no pod, and stopping one runs no command where that is possible"""
+
+        def container(*arguments, **values):
+            return pod_of(self.render(*arguments, **values)["StatefulSet", NAME])["containers"][0]
+
+        current = container("--kube-version=1.30.0-eks-1")
+        self.assertGreaterEqual(current["livenessProbe"]["timeoutSeconds"], 30)
+        self.assertEqual(current["lifecycle"], {"preStop": {"sleep": {"seconds": 5}}})
+        old = container("--kube-version=1.29.9")
+        self.assertEqual(old["lifecycle"], {"preStop": {"exec": {"command": ["sleep", "5"]}}})
+        # Kubernetes before 1.33 refuses to sleep for 0 s.
+        self.assertNotIn("lifecycle", container(shutdownDelaySeconds=0))
+
     def test_repair_rights(self):
         """the repair Job knows the pods' template, and may touch only them and their StatefulSet"""
         objects = self.render(mode="distributed")

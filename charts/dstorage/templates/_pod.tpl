@@ -250,9 +250,16 @@ spec:
       readinessProbe:
         httpGet: {path: "/ready?redundancy", port: s3}
         {{- toYaml .Values.readinessProbe | nindent 8 }}
+      {{- with $seconds := int .Values.shutdownDelaySeconds }}
       lifecycle:
         preStop:
-          exec: {command: [sleep, {{ int .Values.shutdownDelaySeconds | quote }}]}
+          {{- /* Starting a command in an overloaded container can use up the grace period. */}}
+          {{- if semverCompare ">=1.30.0-0" (first $arguments).Capabilities.KubeVersion.Version }}
+          sleep: {seconds: {{ $seconds }}}
+          {{- else }}
+          exec: {command: [sleep, {{ quote $seconds }}]}
+          {{- end }}
+      {{- end }}
       volumeMounts:
         {{- include "dstorage.sharedMounts" . | nindent 8 }}
         - {name: data, mountPath: /var/lib/dstorage}
