@@ -11,7 +11,7 @@
 
 x-node: &node
   image: ${DSTORAGE_IMAGE:-dstorage}
-  restart: unless-stopped
+  restart: ${RESTART_POLICY:-unless-stopped}
   # dstnode gives itself 25 s to hand over and finish.
   stop_grace_period: 30s
   read_only: true
@@ -21,6 +21,7 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   pids_limit: 512
   mem_limit: ${NODE_MEMORY:-1g}
+  # 0: no limit. The scripts choose that on an engine that cannot limit CPUs.
   cpus: ${NODE_CPUS:-1}
   # /health: this process and its disk. What other nodes do never makes one unhealthy.
   healthcheck:

@@ -27,8 +27,9 @@ help() { sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p;}' "$0"; }
 
 # Compose 2 is a plugin of the docker command, compose 1 a command of its own.
 find_compose() {
-    command -v docker >/dev/null || die "no docker command: install the Docker engine"
-    docker info >/dev/null 2>&1 ||
+    command -v docker >/dev/null || die "no docker command: install the Docker engine, or podman-docker"
+    ENGINE=$(docker info --format '{{json .}}' 2>/dev/null | tr -d ' \n') &&
+        [[ $ENGINE != *'"ServerErrors":["'* ]] ||
         die "the Docker engine does not answer: start it, or join the group that may use it"
     if docker compose version >/dev/null 2>&1; then
         COMPOSE=(docker compose)
@@ -37,7 +38,47 @@ find_compose() {
     else
         die "no compose: install the docker compose plugin, or docker-compose 1.29 or later"
     fi
+    adapt_to_engine
     COMPOSE+=(--project-name "$PROJECT" --project-directory "$HERE")
+}
+
+# set_default NAME VALUE: for compose, unless the environment or .env sets it. Exporting overrides .env.
+set_default() {
+    [ -n "${!1-}" ] || grep -qsE "^ *(export +)?$1 *[=:]" "$HERE/.env" || export "$1=$2"
+}
+
+# ENGINE is the output of `docker info` without white space. Its fields differ between Docker and Podman.
+adapt_to_engine() {
+    local podman_limits_cpus='"cgroupControllers":\[[^]]*"cpu"'
+    # An engine without CPU quotas refuses a container that has a limit.
+    [[ $ENGINE = *'"CpuCfsQuota":true'* || $ENGINE =~ $podman_limits_cpus ]] || set_default NODE_CPUS 0
+    if is_podman; then adapt_to_podman; fi
+}
+
+is_podman() { [[ $ENGINE = *'"buildahVersion":'* ]]; }
+
+adapt_to_podman() {
+    local socket
+    [[ $("${COMPOSE[@]}" version 2>&1) != *podman-compose\ version* ]] ||
+        die "podman-compose cannot run these files: install docker-compose, which Podman then prefers"
+    # At boot, Podman starts only the containers with this policy.
+    set_default RESTART_POLICY always
+    # Podman has no BuildKit.
+    export DOCKER_BUILDKIT=0
+    # Compose must reach the Podman that the docker command runs: each user has a separate one.
+    [[ -z ${DOCKER_HOST-} && $ENGINE = *'"serviceIsRemote":false'* ]] || return 0
+    socket=$(docker info --format '{{.Host.RemoteSocket.Path}}' 2>/dev/null)
+    socket=${socket#unix://}
+    [ -S "$socket" ] ||
+        die "Podman's socket $socket is missing: run systemctl enable --now podman.socket, \
+with --user unless you are root"
+    export DOCKER_HOST=unix://$socket
+}
+
+# containers [OPTION...]: the IDs of the services' containers, running or not.
+containers() {
+    docker ps -aq --filter "label=com.docker.compose.project=$PROJECT" \
+        --filter label=com.docker.compose.oneoff=False "$@"
 }
 
 # layout_of NAME...: prints the layouts among the names.
@@ -76,12 +117,10 @@ add_overlays() {
         die "no-grafana needs the overlay monitoring"
     fi
     [ ! -d "$TARGETS" ] || export PROMETHEUS_TARGETS=$TARGETS
-    # Compose cannot nest defaults. An exported value would override the one in .env.
-    if [ -n "${DSTORAGE_SECRETS-}" ] && ! grep -qs '^TLS_DIRECTORY=' "$HERE/.env"; then
-        export TLS_DIRECTORY=${TLS_DIRECTORY:-$SECRETS/tls}
-    fi
-    if [ -n "${DSTORAGE_SECRETS-}" ] && ! grep -qs '^VAULT_DIRECTORY=' "$HERE/.env"; then
-        export VAULT_DIRECTORY=${VAULT_DIRECTORY:-$SECRETS/vault}
+    # Compose cannot nest defaults.
+    if [ -n "${DSTORAGE_SECRETS-}" ]; then
+        set_default TLS_DIRECTORY "$SECRETS/tls"
+        set_default VAULT_DIRECTORY "$SECRETS/vault"
     fi
 }
 

@@ -5,16 +5,16 @@ services:
     build:
       context: ../docker/haproxy
       args:
-        RUNTIME_IMAGE: ${RUNTIME_IMAGE:-debian:bookworm-slim}
+        RUNTIME_IMAGE: ${RUNTIME_IMAGE:-docker.io/library/debian:bookworm-slim}
     hostname: load-balancer
-    restart: unless-stopped
+    restart: ${RESTART_POLICY:-unless-stopped}
     stop_grace_period: 30s
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     pids_limit: 128
     mem_limit: 256m
-    cpus: ${LOAD_BALANCER_CPUS:-1}
+    cpus: ${LOAD_BALANCER_CPUS:-0}
     networks: [nodes]
     ports: ["${LOAD_BALANCER_BIND:-127.0.0.1}:${LOAD_BALANCER_PORT:-9443}:9443"]
     volumes: ["./haproxy:/etc/haproxy:ro"]

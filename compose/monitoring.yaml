@@ -1,7 +1,7 @@
 # Prometheus, Alertmanager and Grafana, with the rules and dashboards of ../monitoring.
 # docs/deploy/compose.md says how to run them where no image registry is reachable.
 x-monitor: &monitor
-  restart: unless-stopped
+  restart: ${RESTART_POLICY:-unless-stopped}
   stop_grace_period: 30s
   read_only: true
   cap_drop: [ALL]
@@ -15,14 +15,14 @@ x-monitor: &monitor
 services:
   prometheus:
     <<: *monitor
-    image: ${PROMETHEUS_IMAGE:-prom/prometheus:v3.5.0}
+    image: ${PROMETHEUS_IMAGE:-docker.io/prom/prometheus:v3.5.0}
     hostname: prometheus
     command:
       - --config.file=/etc/prometheus/prometheus.yml
       - --storage.tsdb.path=/prometheus
       - --storage.tsdb.retention.time=${PROMETHEUS_RETENTION:-15d}
     mem_limit: ${PROMETHEUS_MEMORY:-512m}
-    cpus: ${PROMETHEUS_CPUS:-1}
+    cpus: ${PROMETHEUS_CPUS:-0}
     ports: ["${PROMETHEUS_BIND:-127.0.0.1}:${PROMETHEUS_PORT:-9090}:9090"]
     volumes:
       - prometheus:/prometheus
@@ -33,7 +33,7 @@ services:
 
   alertmanager:
     <<: *monitor
-    image: ${ALERTMANAGER_IMAGE:-prom/alertmanager:v0.28.1}
+    image: ${ALERTMANAGER_IMAGE:-docker.io/prom/alertmanager:v0.28.1}
     hostname: alertmanager
     command:
       - --config.file=/etc/alertmanager/alertmanager.yml
@@ -41,7 +41,6 @@ services:
       # A single instance: no gossip port.
       - --cluster.listen-address=
     mem_limit: 128m
-    cpus: 1
     ports: ["${ALERTMANAGER_BIND:-127.0.0.1}:${ALERTMANAGER_PORT:-9093}:9093"]
     volumes:
       - alertmanager:/alertmanager
@@ -49,7 +48,7 @@ services:
 
   grafana:
     <<: *monitor
-    image: ${GRAFANA_IMAGE:-grafana/grafana:12.1.0}
+    image: ${GRAFANA_IMAGE:-docker.io/grafana/grafana:12.1.0}
     hostname: grafana
     environment:
       PROMETHEUS_URL: http://prometheus:9090
@@ -61,7 +60,6 @@ services:
     tmpfs:
       - /tmp:size=256m,mode=1777
     mem_limit: ${GRAFANA_MEMORY:-1g}
-    cpus: 1
     ports: ["${GRAFANA_BIND:-127.0.0.1}:${GRAFANA_PORT:-3000}:3000"]
     volumes:
       - grafana:/var/lib/grafana

@@ -12,7 +12,7 @@
 
 x-node: &node
   image: ${DSTORAGE_IMAGE:-dstorage}
-  restart: unless-stopped
+  restart: ${RESTART_POLICY:-unless-stopped}
   # dstnode gives itself 25 s to hand over and finish.
   stop_grace_period: 30s
   read_only: true

@@ -9,8 +9,8 @@
 
 # Debian 12 compiles, so that the binary also fits the older systems of packaging/systems.json. Debian 13
 # runs it, because its librdkafka can log in to Kafka 4.
-ARG BUILD_IMAGE=swift:6.3-bookworm
-ARG RUNTIME_IMAGE=debian:trixie-slim
+ARG BUILD_IMAGE=docker.io/library/swift:6.3-bookworm
+ARG RUNTIME_IMAGE=docker.io/library/debian:trixie-slim
 
 # What runs: the shared libraries, a user, a place for the data; no manuals, translations or
 # character set converters. curl is for health checks.

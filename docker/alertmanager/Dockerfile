@@ -1,6 +1,6 @@
 # Alertmanager as Debian packages it, for machines that reach no image registry. It takes the same
 # arguments and data directory as the official image, but has no web interface: use amtool.
-ARG RUNTIME_IMAGE=debian:bookworm-slim
+ARG RUNTIME_IMAGE=docker.io/library/debian:bookworm-slim
 FROM ${RUNTIME_IMAGE}
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \

@@ -1,5 +1,5 @@
 # HAProxy as Debian packages it, with its configuration from outside (compose/haproxy.cfg).
-ARG RUNTIME_IMAGE=debian:bookworm-slim
+ARG RUNTIME_IMAGE=docker.io/library/debian:bookworm-slim
 FROM ${RUNTIME_IMAGE}
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends haproxy \

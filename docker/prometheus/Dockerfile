@@ -1,6 +1,6 @@
 # Prometheus as Debian packages it, for machines that reach no image registry. Takes the arguments
 # and keeps its data where the official image does.
-ARG RUNTIME_IMAGE=debian:bookworm-slim
+ARG RUNTIME_IMAGE=docker.io/library/debian:bookworm-slim
 FROM ${RUNTIME_IMAGE}
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends prometheus \
