@@ -6,7 +6,7 @@ package struct RaftConfiguration: Hashable, Sendable {
     package var id: NodeID
     /// A follower campaigns after 1 to 2 timeouts without a message from a leader, and refuses
     /// votes within one timeout of such a message. A leader steps down after one timeout without
-    /// replies from a majority.
+    /// replies from a majority, or after up to three if it is short of CPU time itself.
     package var electionTimeoutMilliseconds: UInt64 = 1000
     package var heartbeatMilliseconds: UInt64 = 200
     /// How much slower the slowest clock may run than the fastest: a lease lasts

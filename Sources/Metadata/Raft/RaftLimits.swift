@@ -13,6 +13,9 @@ package enum RaftLimits {
     package static let stallTimeoutsMax: UInt64 = 5
     /// Election timeouts that slow writes may add to an election or to ``stallTimeoutsMax``.
     static let slowTimeoutsMax: UInt64 = 10
+    /// Election timeouts that a leader's own lag may add to its wait for a majority's replies. A
+    /// leader that needs longer cannot serve anyway, and another node may have more CPU time.
+    static let timerLagTimeoutsMax: UInt64 = 2
     /// A leader's disk lags if a write takes this many times as long as the followers needed to
     /// commit it. The margin is wide because identical disks vary too: a write may wait for the
     /// previous sync, and for a new log segment.

@@ -29,10 +29,13 @@ extension RaftNode {
         isAppendWanted = false
     }
 
-    mutating func tickLeader(now: UInt64) {
+    mutating func tickLeader(now: UInt64, lagMilliseconds: UInt64) {
         // Check-quorum (Raft thesis §6.2): a leader that has lost contact with a majority steps
-        // down, so that it does not keep refusing to vote for a new one.
-        if now >= quorumAckedAt(now: now) + timeoutMilliseconds,
+        // down, so that it does not keep refusing to vote for a new one. Its own lag is no sign of
+        // lost contact, since the replies may be waiting to be read. The lag extends neither its
+        // lease nor its refusal to vote.
+        let allowance = min(lagMilliseconds, timeoutMilliseconds * RaftLimits.timerLagTimeoutsMax)
+        if now >= quorumAckedAt(now: now) + timeoutMilliseconds + allowance,
             !Mutation.isOnForTest(.leaseWithoutResponses), !Mutation.isOnForTest(.readWithoutRound)
         {
             becomeFollower(term: term, leader: nil, now: now)

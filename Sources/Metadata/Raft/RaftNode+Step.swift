@@ -73,10 +73,13 @@ extension RaftNode {
 
     /// Runs the timers. Call it about twice per heartbeat interval, and at least whenever
     /// ``isTickDue(now:)``.
-    package mutating func tick(now: MonotonicTime) {
+    ///
+    /// - Parameter lagMilliseconds: How long the caller has recently been kept from running, as by
+    ///   a lack of CPU time. A leader waits that much longer for replies before it steps down.
+    package mutating func tick(now: MonotonicTime, lagMilliseconds: UInt64 = 0) {
         let now = now.milliseconds
         if role == .leader {
-            tickLeader(now: now)
+            tickLeader(now: now, lagMilliseconds: lagMilliseconds)
         } else if now >= electionDeadline {
             if canCampaign, !isVotePending, !isDiskStalled(now: now) {
                 startPreVote(now: now)

@@ -88,9 +88,9 @@ struct Group {
         tick(number)
     }
 
-    mutating func tick(_ number: Int) {
+    mutating func tick(_ number: Int, lag: UInt64 = 0) {
         let time = time
-        members[number - 1].node?.tick(now: time)
+        members[number - 1].node?.tick(now: time, lagMilliseconds: lag)
         pump(number)
     }
 

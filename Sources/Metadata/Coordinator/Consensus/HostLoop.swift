@@ -54,6 +54,7 @@ final class HostLoop {
     private var isLowOnSpace = false
     private var fullDiskWait = FullDiskWait()
     private var slowLog = SlowLog()
+    private var lag = TimerLag()
     private var balancingResumesAt: UInt64 = 0
     /// When the groups last submitted a request to the log.
     private var writtenAt: MonotonicTime
@@ -232,6 +233,8 @@ final class HostLoop {
     }
 
     private func tickGroups(now: MonotonicTime) {
+        lag.record(
+            due: lastTick.milliseconds + tickMilliseconds * tickStride, now: now.milliseconds)
         lastTick = now
         // All groups send heartbeats when the first is due, so they share one message per peer.
         let isHeartbeatDue = groups.contains {
@@ -240,7 +243,7 @@ final class HostLoop {
         for group in groups {
             let isDue = group.withNode { $0.isTickDue(now: now) || isHeartbeatDue && $0.isLeader }
             guard isDue else { continue }
-            group.node.tick(now: now)
+            group.node.tick(now: now, lagMilliseconds: lag.milliseconds)
             group.node.announceCommit()
             group.isDirty = true
         }
