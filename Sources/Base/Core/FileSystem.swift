@@ -73,7 +73,8 @@ package struct FileSystem: Equatable, Sendable {
             && UInt64(status.f_bavail) &* UInt64(status.f_frsize) >= DataDirectory.freeBytesMin
     }
 
-    private static func unescaped(_ field: Substring) -> String {
+    /// A path as the mount table and `/etc/fstab` write it, with octal escapes.
+    package static func unescaped(_ field: Substring) -> String {
         [("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\")].reduce(String(field)) {
             $0.replacing($1.0, with: $1.1)
         }

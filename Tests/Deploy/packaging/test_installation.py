@@ -188,3 +188,33 @@ class Installation(unittest.TestCase):
         self.machine.run("mount -t tmpfs -o size=4g tmpfs /var/lib/dstorage")
         self.machine.run("systemctl start dstnode")
         self.assertEqual(self.state(), "active")
+
+    def test_unmounted_disk(self):
+        """a node does not start blank beneath a disk of /etc/fstab, and starts once it is mounted"""
+        data = "/opt/dstorage/data"
+        self.machine.run(
+            f"install -d -o dstnode {data}; "
+            f"echo tmpfs {data} tmpfs size=4g,uid=$(id -u dstnode),mode=0700,nofail >>/etc/fstab"
+        )
+        self.configure(DATA_PATH=data)
+        self.machine.run("systemctl start --no-block dstnode")
+        wait_until("the refusal", lambda: "that disk is not mounted" in "".join(self.machine.journal()), 30)
+        self.assertEqual(self.machine.run(f"ls -A {data}"), "")
+        self.machine.run(f"mount {data}")
+        wait_until("the service runs", lambda: self.state() == "active", 30)
+        self.machine.run(f"test -e {data}/node.json")
+
+    def test_dpkg_does_not_wait(self):
+        """an upgrade ends while the node waits for a unit, and the node starts after that unit"""
+        self.configure()
+        units = self.machine.root / "etc/systemd/system"
+        (units / "late.service").write_text(
+            "[Service]\nType=oneshot\nRemainAfterExit=yes\n"
+            "ExecStart=/bin/sh -c 'until [ -e /run/go ]; do sleep 0.1; done'\n"
+        )
+        (units / "dstnode.service.d").mkdir()
+        (units / "dstnode.service.d/late.conf").write_text("[Unit]\nRequires=late.service\nAfter=late.service\n")
+        self.machine.run("systemctl daemon-reload; systemctl start --no-block dstnode")
+        self.assertIn("not starting dstnode.service", self.machine.run("dpkg --install dstnode_*.deb", seconds=60))
+        self.machine.run("touch /run/go")
+        wait_until("the service runs", lambda: self.state() == "active", 30)

@@ -52,6 +52,16 @@ class Package(unittest.TestCase):
             text = example.read_text()
             self.assertNotRegex(text, r"(?m)^\w*(SECRET|ENCRYPTION)\w*=", example.name)
 
+    def test_needrestart(self):
+        """needrestart's exception covers each unit of a node, and no other"""
+        units = ["dstnode.service", "dstnode@a.service", "dstnode-secrets.service", "dstnodes.service", "ssh.service"]
+        program = (
+            'our %nrconf; do(shift); while (($re, $restart) = each %{$nrconf{override_rc}}) '
+            '{ print map "$_ ", grep /$re/, @ARGV unless $restart }'
+        )
+        file = self.root / "etc/needrestart/conf.d/dstnode.conf"
+        self.assertEqual(call("perl", "-e", program, str(file), *units).split(), units[:3])
+
     def test_verify(self):
         """systemd-analyze finds nothing to say about the units"""
         # Units are looked at as installed, so that the program in ExecStart is there.
@@ -158,7 +168,7 @@ class Package(unittest.TestCase):
             sorted(blocks()),
             sorted(
                 "install secrets coordinator storage gateway check firewall start ready use "
-                "token upgrade instance recover restore rejoin https renew all three restart disks".split()
+                "token upgrade instance recover restore rejoin https renew all three restart disk disks".split()
             ),
         )
 

@@ -74,6 +74,7 @@ struct OfflineRebuild {
             let (configuration, choice) = try coordinator(
                 of: loaded.configuration, for: kind, replica: replica)
             try FirstProcess.checkVolume(configuration.dataPath)
+            try UnmountedDisk.check(configuration.dataPath)
             let lock = try OfflineLock(path: configuration.dataPath)
             defer { lock.release() }
             var core = CatalogueRebuild(

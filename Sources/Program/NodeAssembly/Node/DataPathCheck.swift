@@ -26,10 +26,11 @@ package enum DataPathCheck {
         }
     }
 
-    /// - Throws: ``Refusal``, ``MissingVolume``.
+    /// - Throws: ``Refusal``, ``MissingVolume``, ``UnmountedDisk``.
     static func run(_ loaded: LoadedConfiguration, logger: Logger) throws {
         let path = loaded.configuration.dataPath
         try refuseMinIOData(path)
+        try UnmountedDisk.check(path)
         let isFromMinIO = loaded.isFromMinIO(.node.dataPath) || loaded.isFromMinIO(.node.dataPaths)
         let existing = Container.nearestExisting(path)
         let failure = access(existing, W_OK | X_OK) == 0 ? 0 : errno

@@ -73,6 +73,7 @@ package struct ExitReason: Error, Equatable, CustomStringConvertible {
                 .configuration,
                 "the chunks in DATA_PATH can't be used: \(what): \(Self.replaceStorageNode)"
             )
+        case let error as UnmountedDisk: (kind, description) = (.transient, "\(error)")
         case let error as UnknownZone: (kind, description) = (.transient, "\(error)")
         case let error as MissingNetwork: (kind, description) = (.transient, "\(error)")
         case let error as CloudError:
