@@ -1,5 +1,6 @@
 import Cloud
 import Core
+import Foundation
 import Logging
 import Synchronization
 import Testing
@@ -88,6 +89,25 @@ private final class Watch: LifecycleWatch {
         running.cancel()
         await running.value
         #expect(cloud.responses.withLock { $0 } == [.safe])
+    }
+
+    @Test(arguments: [nil, "it holds"])
+    func `the marker for systemd is created only if termination is safe`(blocker: String?)
+        async throws
+    {
+        let path = NSTemporaryDirectory() + "dst-safe-\(UUID())"
+        defer { unlink(path) }
+        let (plain, cloud) = self.watch(notice(deadline: clocks.wall.milliseconds)) { blocker }
+        var watch = plain
+        watch.safeMarkerPath = path
+        let running = Task { [watch] in await watch.run() }
+        while cloud.responses.withLock({ $0.isEmpty }) {
+            clocks.advance(DepartureLimits.settleMilliseconds)
+            try await Task.sleep(for: .milliseconds(5))
+        }
+        running.cancel()
+        await running.value
+        #expect(FileManager.default.fileExists(atPath: path) == (blocker == nil))
     }
 
     @Test func `the shutdown notice is sent before the cloud's notice is acknowledged`()

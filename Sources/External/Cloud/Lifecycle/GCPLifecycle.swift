@@ -37,8 +37,7 @@ package struct GCPLifecycle: LifecycleWatch {
 
     package func heartbeat(_ notice: LifecycleNotice) async throws(CloudError) {}
 
-    /// Google takes no acknowledgement. Once the drain is complete, the machine has to power itself
-    /// off, which this type does not do.
+    /// Google takes no acknowledgement. Instead, a unit of the user data powers the machine off.
     package func acknowledge(
         _ notice: LifecycleNotice, _ result: LifecycleResult
     ) async throws(CloudError) {}

@@ -14,8 +14,12 @@ enum DepartureAssembly {
             "watching for instance termination notices", metadata: ["cloud": "\(cloud)"])
         let watch = host.clouds.lifecycle(
             of: cloud, hookTimeout: host.configuration.settings[.node.terminationHookTimeout])
-        await DepartureWatch(watch: watch, node: node, clocks: host.clocks, logger: host.logger)
-            .run()
+        // systemd joins several directories with colons.
+        let runtime = SettingText.environment["RUNTIME_DIRECTORY"]?.split(separator: ":").first
+        await DepartureWatch(
+            watch: watch, node: node, clocks: host.clocks, logger: host.logger,
+            safeMarkerPath: runtime.map { "\($0)/safe-to-terminate" }
+        ).run()
     }
 
     /// - Returns: `nil` if there is no cloud to poll, or when cancelled.

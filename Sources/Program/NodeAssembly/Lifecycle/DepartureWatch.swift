@@ -24,6 +24,9 @@ struct DepartureWatch: Sendable {
     let node: DepartureHooks
     let clocks: any Clocks
     let logger: Logger
+    /// A file to create once termination is safe. On Google Cloud, systemd then powers the machine
+    /// off, which the node has no right to do.
+    var safeMarkerPath: String?
 
     /// Runs until cancelled.
     func run() async {
@@ -111,8 +114,19 @@ struct DepartureWatch: Sendable {
                 metadata: ["reason": "\(blocker)"])
         } else {
             logger.notice("safe to terminate: the cluster no longer depends on this instance")
+            createSafeMarker()
         }
         return true
+    }
+
+    private func createSafeMarker() {
+        guard let safeMarkerPath else { return }
+        do {
+            try DurableFile.replace(safeMarkerPath, with: [UInt8]())
+        } catch {
+            logger.warning(
+                "cannot tell systemd that termination is safe", metadata: ["error": "\(error)"])
+        }
     }
 
     private func heartbeat(
