@@ -24,6 +24,7 @@ jobs:
           - scripts/test proof --full
           - scripts/test upgrade --all
           - DST_APPLY_TESTS=1 scripts/test templates Provider
+          - scripts/test vms
           - scripts/test image
           - scripts/test --sanitize
           - scripts/fuzz --seconds 120

@@ -43,6 +43,8 @@ suite_pytest() {
             "FULL_PROOF=$FULL_PROOF" "DSTNODE_BUGS=${FULL_PROOF:+$MUTATION_BUILD/dstnode}"
             AWS_EC2_METADATA_DISABLED=true 'PYTEST_ADDOPTS=-p no:cacheprovider' "${command[@]}")
         ;;
+    # Its progress and its figures are printed.
+    vms) command+=(--capture no) ;;
     console) command[0]=$CONSOLE_TOOLS/bin/python3 ;;
     templates) command=(env ${FULL_PROOF:+DST_APPLY_TESTS=1} cloud/tests/check --pytest) ;;
     esac
@@ -158,6 +160,14 @@ helm_setup() {
     install_packages dnsmasq-base openssl prometheus
     prepare Deploy/helm 'import engine; engine.prepare()'
     export KUBERNETES_PREFIX=$prefix
+}
+
+vms_setup() {
+    [ "$(id -u)" = 0 ] || die "the tests on virtual machines create a network and a system disk: run this as root"
+    [ "$(uname -m)" = x86_64 ] || die "the tests on virtual machines need an x86-64 host"
+    install_packages qemu-system-x86 qemu-utils mmdebstrap debian-archive-keyring fdisk e2fsprogs iproute2 \
+        debhelper dpkg-dev openssl
+    helm_setup
 }
 
 release_setup() {

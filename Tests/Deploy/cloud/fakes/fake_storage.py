@@ -66,6 +66,8 @@ class Store:
         if request.method == "DELETE":
             del self.objects[name]
             return 204, {}, ""
+        if "range" not in request.headers:
+            return 200, {}, self.objects[name]
         first, last = map(int, request.headers["range"].removeprefix("bytes=").split("-"))
         return 206, {}, self.objects[name][first:last + 1]
 
