@@ -25,7 +25,7 @@ package struct MovePlan: Equatable, Sendable {
     /// Moves to begin.
     package private(set) var begin: [Step] = []
     /// Partitions whose nodes only change order. Nothing is copied, so one command both begins and
-    /// commits the move.
+    /// commits the move. Empty while other moves are in progress.
     package private(set) var reorder: [Step] = []
     /// Partitions whose data cannot be recovered, because all their nodes were removed or, with
     /// erasure coding, fewer than K can return. They get these nodes without data, also in one
@@ -152,6 +152,11 @@ package struct MovePlan: Equatable, Sendable {
             }
         }
         begin(candidates, budget, failing, unable: nodes.unable)
+        // Until the last move is committed, each layout wants a slightly different order. Following
+        // it would take hundreds of map changes, which hold up the moves.
+        if !begin.isEmpty || places.contains(where: { !$0.next.isEmpty && !$0.isFenced }) {
+            reorder = []
+        }
     }
 
     /// Plans an erasure-coded partition, in which each node holds the fragment of one slot.

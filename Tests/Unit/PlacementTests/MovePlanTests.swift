@@ -190,6 +190,17 @@ struct MovePlanTests {
         #expect(plan.begin.isEmpty)
     }
 
+    @Test func `a changed order waits for the moves that copy`() {
+        let settled = PartitionPlace(nodes: [a, b, c])
+        let target = [[b, a, c], [a, b, d]]
+        let beginning = plan([settled, settled], target)
+        #expect(beginning.begin == [step(1, [a, b, d])] && beginning.reorder.isEmpty)
+        #expect(
+            plan([settled, PartitionPlace(nodes: [a, b, c], next: [a, b, d])], target).isEmpty)
+        let afterwards = plan([settled, PartitionPlace(nodes: [a, b, d])], target)
+        #expect(afterwards.reorder == [step(0, [b, a, c])])
+    }
+
     @Test(arguments: 0..<20 as Range<UInt64>)
     func `repeated plans bring the map to the target layout`(seed: UInt64) {
         var random = SeededRandom(seed: seed)
