@@ -1,3 +1,4 @@
+import Core
 import Foundation
 import NodeConfiguration
 
@@ -37,7 +38,11 @@ enum Container {
 
     /// Whether the directory, or the nearest existing one above it, is off the root file system.
     static func isOnVolume(_ path: String) -> Bool {
-        device(of: nearestExisting(path)) != device(of: "/")
+        let existing: String = nearestExisting(path)
+        if device(of: existing) != device(of: "/") { return true }
+        // With the storage driver vfs, the container's root is on the same device as its volumes.
+        guard isImage, let mountPoint = FileSystem(of: existing)?.mountPoint else { return false }
+        return !["", "/"].contains(mountPoint)
     }
 
     /// Docker and Podman name such a volume with 64 hex digits.

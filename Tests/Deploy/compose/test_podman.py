@@ -54,7 +54,6 @@ class AsRoot(unittest.TestCase):
     def setUpClass(cls):
         cls.host = host_with_images()
         if cls.user != "root":
-            cls.host.shell(guide_block("reference/deployment", "storage.conf"), cls.user)
             for image in ("dstorage", *IMAGES):
                 cls.host.shell(f"podman save {image} >../image.tar")
                 cls.host.shell("docker load --input ../image.tar", cls.user)
