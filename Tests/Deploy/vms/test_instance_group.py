@@ -23,23 +23,21 @@ class InstanceGroup(GuestCase):
         self.client, self.loads = account.client("g1"), []
 
         with self.load("upgrade of coordinators and storage nodes"):
-            for name in ("c1", "c2", "c3", "s1", "s2", "s3"):
+            for name in ("c1", "c2", "c3", "s1", "s2", "s3", "s4"):
                 self.upgrade(account.guests[name])
         with self.load("upgrade of the only gateway"):
             self.upgrade(account.guests["g1"])
             self.assertEqual(self.client.dstnode("upgrade", "finalize").returncode, 0)
         account.publish(self.package)
 
+        with self.load("scaling in"):
+            done = self.client.dstnode("drain", "s4")
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+            account.terminate("s4")
         with self.load("replacement of a storage machine"):
-            self.replace("s1", "s4")
+            self.replace("s1", "s5")
         with self.load("replacement of the leading coordinator"):
             self.replace(self.leader(), "c4")
-        with self.load("scaling out and in"):
-            account.launch("s5", zone=1)
-            account.await_launch("s5")
-            done = self.client.dstnode("drain", "s2")
-            self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-            account.terminate("s2")
         self.check_fault_tolerance()
 
         with self.load("reboots"):
@@ -56,9 +54,12 @@ class InstanceGroup(GuestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def form_cluster(self):
-        """Two guests boot at a time, or systemd's timeouts would expire on a small host."""
-        for pair in (("s1", "s2"), ("s3", "g1"), ("c1", "c2"), ("c3",)):
-            guests = [self.account.launch(name, zone=int(name[1]) - 1) for name in pair]
+        """Two guests boot at a time, or systemd's timeouts would expire on a small host.
+
+        The fourth storage machine is there to be scaled in. Adding it later would cost another rebalancing.
+        """
+        for pair in (("s1", "s2"), ("s3", "s4"), ("g1", "c1"), ("c2", "c3")):
+            guests = [self.account.launch(name, zone=(int(name[1]) - 1) % 3) for name in pair]
             for guest in guests:
                 guest.wait_booted()
         for name in self.account.guests:
