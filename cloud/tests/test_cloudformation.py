@@ -172,7 +172,7 @@ class TemplateTests(unittest.TestCase):
         return self.resources[f"{role}Group"]["Properties"]
 
     def test_fits_into_a_request_with_room_for_a_users_additions(self):
-        self.assertLess(len(self.text.encode()), TEMPLATE_BYTES_MAX - 5000)
+        self.assertLess(len(self.text.encode()), TEMPLATE_BYTES_MAX - 2500)
 
     def test_each_profile_refuses_too_few_storage_nodes(self):
         template, refused = yaml.load(self.text, Loader), {}

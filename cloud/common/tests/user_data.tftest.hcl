@@ -57,8 +57,26 @@ run "gateway_has_no_disk" {
   }
 
   assert {
-    condition     = !strcontains(output.user_data, "prepare-disk") && !strcontains(output.user_data, "capacity.env")
+    condition     = !strcontains(output.user_data, "sbin/dstnode-prepare-disk") && !strcontains(output.user_data, "dstnode-disk.service") && !strcontains(output.user_data, "capacity.env")
     error_message = "A gateway has no data disk to wait for."
+  }
+}
+
+run "a_drained_machine_of_google_powers_off" {
+  command = plan
+  variables {
+    cloud = "gcp"
+    role  = "gateway"
+  }
+
+  assert {
+    condition = alltrue([
+      for line in [
+        "Wants=dstnode-poweroff.path", "RuntimeDirectory=dstnode", "PathExists=/run/dstnode/safe-to-terminate",
+        "SuccessAction=poweroff", "ExecStart=/bin/sleep 60",
+      ] : strcontains(output.user_data, "${line}\n")
+    ])
+    error_message = "The machine would wait for the whole graceful shutdown, or go before its load balancer knows."
   }
 }
 
