@@ -22,6 +22,8 @@ CONTROLLERS = (
 )
 ZONES = {f"node-{zone}{number}": f"zone-{zone}" for zone in "abc" for number in (1, 2)}
 VOLUME_COUNT = 40
+SERVICE_NETWORK = "10.96.0.0/16"
+API_SERVICE_ADDRESS = "10.96.0.1"
 
 
 def create_certificate(directory, name, *options):
@@ -53,7 +55,11 @@ def free_port(host):
 
 
 class ControlPlane:
-    def __init__(self, *api_options):
+    """`host` is the API server's address, for a node that cannot reach loopback."""
+
+    controllers = CONTROLLERS
+
+    def __init__(self, *api_options, host=None):
         self.tools = Path(os.environ["KUBERNETES_PREFIX"]) / "bin"
         self.directory = Path(tempfile.mkdtemp(prefix="dst-helm-", dir=scratch()))
         self.logs = Path(os.environ.get("DST_TEST_LOGS", self.directory)) / "helm"
@@ -62,12 +68,12 @@ class ControlPlane:
         atexit.register(self.close)
         # A /16 of loopback for this run.
         self.network = f"127.{100 + os.getpid() % 100}"
-        self.host = f"{self.network}.0.1"
+        self.host = host or f"{self.network}.0.1"
         self.port = free_port(self.host)
         self.url = f"https://{self.host}:{self.port}"
         self.token = secrets.token_hex(16)
         self.certificate, self.key = create_certificate(
-            self.directory, "api", "-addext", f"subjectAltName=IP:{self.host}"
+            self.directory, "api", "-addext", f"subjectAltName=IP:{self.host},IP:{API_SERVICE_ADDRESS}"
         )
         self.tls = ssl.create_default_context(cafile=self.certificate)
         self.kubeconfig = self.write_kubeconfig()
@@ -76,7 +82,7 @@ class ControlPlane:
         self.start(
             self.tools / "kube-controller-manager",
             *client,
-            f"--controllers={CONTROLLERS}",
+            f"--controllers={self.controllers}",
             f"--root-ca-file={self.certificate}",
             "--kube-api-qps=200",
             f"--flex-volume-plugin-dir={self.directory}/plugins",
@@ -138,7 +144,7 @@ class ControlPlane:
             f"--service-account-key-file={self.key}",
             f"--service-account-signing-key-file={self.key}",
             f"--service-account-issuer={self.url}",
-            "--service-cluster-ip-range=10.96.0.0/16",
+            f"--service-cluster-ip-range={SERVICE_NETWORK}",
             "--endpoint-reconciler-type=none",
             "--disable-admission-plugins=TaintNodesByCondition",
             # On by default from Kubernetes 1.35.

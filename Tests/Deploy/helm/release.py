@@ -16,9 +16,10 @@ NAME = "s3-dstorage"
 
 class ReleaseCase(unittest.TestCase):
     maxDiff = None
+    control_plane = staticmethod(control_plane)
 
     def setUp(self):
-        self.plane = control_plane()
+        self.plane = self.control_plane()
         self.namespace = f"test-{secrets.token_hex(4)}"
         self.api = f"/api/v1/namespaces/{self.namespace}"
         self.directory = self.plane.directory / self.namespace
