@@ -166,8 +166,16 @@ vms_setup() {
     [ "$(id -u)" = 0 ] || die "the tests on virtual machines create a network and a system disk: run this as root"
     [ "$(uname -m)" = x86_64 ] || die "the tests on virtual machines need an x86-64 host"
     install_packages qemu-system-x86 qemu-utils mmdebstrap debian-archive-keyring fdisk e2fsprogs iproute2 \
-        debhelper dpkg-dev openssl
+        binutils debhelper dpkg-dev openssl
     helm_setup
+    if install_conda_packages "$ROOT/.build/coredns" coredns=1.8.4; then
+        export COREDNS=$ROOT/.build/coredns/bin/coredns
+    fi
+    # It renders the user data.
+    if install_conda_packages "$ROOT/.build/terraform-cli" terraform=1.15.5; then
+        export PATH=$ROOT/.build/terraform-cli/bin:$PATH
+    fi
+    command -v terraform >/dev/null || die "neither micromamba nor terraform is on the PATH"
 }
 
 release_setup() {
