@@ -724,7 +724,8 @@ Resources:
                     EnvironmentFile=/run/dstnode-disk/capacity.env
                 runcmd:
                 - [systemctl, enable, --now, --no-block, --no-reload, dstnode-report.service]
-                - [systemd-cat, -t, dstnode-install, --stderr-priority=warning, /usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
+                - [systemd-cat, -t, dstnode-install, --stderr-priority=warning,
+                  /usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
           # user-data of a coordinator: end
 
   CoordinatorGroup:
@@ -885,7 +886,8 @@ Resources:
                     EnvironmentFile=/run/dstnode-disk/capacity.env
                 runcmd:
                 - [systemctl, enable, --now, --no-block, --no-reload, dstnode-report.service]
-                - [systemd-cat, -t, dstnode-install, --stderr-priority=warning, /usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
+                - [systemd-cat, -t, dstnode-install, --stderr-priority=warning,
+                  /usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
           # user-data of a storage: end
 
   StorageGroup:
@@ -1057,7 +1059,8 @@ Resources:
                     LoadCredential=root-secret-key:/run/dstnode-secrets/root-secret-key
                 runcmd:
                 - [systemctl, enable, --now, --no-block, --no-reload, dstnode-report.service]
-                - [systemd-cat, -t, dstnode-install, --stderr-priority=warning, /usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
+                - [systemd-cat, -t, dstnode-install, --stderr-priority=warning,
+                  /usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
           # user-data of a gateway: end
 
   GatewayGroup:
