@@ -196,13 +196,33 @@ class Installation(unittest.TestCase):
             f"install -d -o dstnode {data}; "
             f"echo tmpfs {data} tmpfs size=4g,uid=$(id -u dstnode),mode=0700,nofail >>/etc/fstab"
         )
-        self.configure(DATA_PATH=data)
+        # Through a link, to a directory that does not exist yet.
+        self.machine.run(f"ln -s {data} /opt/dstorage/link")
+        self.configure(DATA_PATH="/opt/dstorage/link/node")
         self.machine.run("systemctl start --no-block dstnode")
         wait_until("the refusal", lambda: "that disk is not mounted" in "".join(self.machine.journal()), 30)
         self.assertEqual(self.machine.run(f"ls -A {data}"), "")
         self.machine.run(f"mount {data}")
         wait_until("the service runs", lambda: self.state() == "active", 30)
-        self.machine.run(f"test -e {data}/node.json")
+        self.machine.run(f"test -e {data}/node/node.json")
+
+    def test_purged_without_disk(self):
+        """purge keeps the keys of a data disk that is not mounted"""
+        self.configure()
+        self.machine.run("echo LABEL=dstorage /var/lib/dstorage xfs nofail >>/etc/fstab")
+        self.assertIn("kept the keys", self.machine.run("dpkg --purge dstnode"))
+        self.machine.run("test -e /etc/dstnode/cluster-secret")
+
+    def test_upgraded_on_own_disk(self):
+        """an upgrade restarts an instance whose mount unit has an escaped name"""
+        self.machine.run(
+            "cp cluster-secret /etc/dstnode; mkdir /var/lib/dstorage-disk2; "
+            "echo tmpfs /var/lib/dstorage-disk2 tmpfs size=4g >>/etc/fstab; systemctl daemon-reload\n"
+            + block("instance")
+        )
+        before = self.machine.show("dstnode@disk2", "MainPID")
+        self.assertNotIn("not starting", self.machine.run("dpkg --install dstnode_*.deb"))
+        self.assertNotIn(self.machine.show("dstnode@disk2", "MainPID"), (before, {"MainPID": "0"}))
 
     def test_dpkg_does_not_wait(self):
         """an upgrade ends while the node waits for a unit, and the node starts after that unit"""

@@ -18,14 +18,14 @@ package struct UnmountedDisk: Error, Equatable, CustomStringConvertible {
     package static func check(_ path: String) throws(UnmountedDisk) {
         let names: [String]? = try? FileManager.default.contentsOfDirectory(atPath: path)
         // Containers and some systems have no such file.
-        guard names?.isEmpty ?? true,
+        guard names?.allSatisfy({ $0 == "lost+found" }) ?? true,
             let table = try? FileHandle(forReadingAtPath: "/etc/fstab")?
                 .read(upToCount: tableBytesMax)
         else { return }
-        let resolved: String = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
-        let points: [String] = [path, resolved].flatMap {
-            mountPoints(above: $0, table: String(decoding: table, as: UTF8.self))
-        }
+        let text = String(decoding: table, as: UTF8.self)
+        let points: [String] =
+            mountPoints(above: path, table: text)
+            + mountPoints(above: resolved(path), table: text, resolving: resolved)
         if let point = points.first(where: { !isMounted($0) }) {
             throw UnmountedDisk(path: path, mountPoint: point)
         }
@@ -34,7 +34,9 @@ package struct UnmountedDisk: Error, Equatable, CustomStringConvertible {
     /// The mount points at or above `path`, except the root and bind mounts.
     ///
     /// - Parameter table: In the format of fstab(5).
-    static func mountPoints(above path: String, table: String) -> [String] {
+    static func mountPoints(
+        above path: String, table: String, resolving resolve: (String) -> String = { $0 }
+    ) -> [String] {
         let parts: [Substring] = path.split(separator: "/")
         return table.split(whereSeparator: \.isNewline).compactMap { line in
             let fields: [Substring] = line.split(whereSeparator: \.isWhitespace)
@@ -44,10 +46,18 @@ package struct UnmountedDisk: Error, Equatable, CustomStringConvertible {
             // A bind mount may be of the same device, so `isMounted` cannot tell.
             let options: [Substring] = fields.count > 3 ? fields[3].split(separator: ",") : []
             guard !options.contains("bind"), !options.contains("rbind") else { return nil }
-            let point: [Substring] = FileSystem.unescaped(fields[1]).split(separator: "/")
+            let point: [Substring] = resolve(FileSystem.unescaped(fields[1])).split(separator: "/")
             guard !point.isEmpty, parts.starts(with: point) else { return nil }
             return "/" + point.joined(separator: "/")
         }
+    }
+
+    /// Follows the symbolic links in the part of the path that exists.
+    private static func resolved(_ path: String) -> String {
+        let existing: String = Container.nearestExisting(path)
+        let rest = path.split(separator: "/").dropFirst(existing.split(separator: "/").count)
+        let real: String = URL(fileURLWithPath: existing).resolvingSymlinksInPath().path
+        return real + "/" + rest.joined(separator: "/")
     }
 
     /// Compares devices, because the mount table of a service under systemd also lists each
