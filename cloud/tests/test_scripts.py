@@ -116,7 +116,8 @@ class InstallTests(ScriptCase):
         ):
             self.stand_in("curl", curl)
             done = self.install(
-                "https://example.com/d.deb?sig=secret", hashlib.sha256().hexdigest(), DST_INSTALL_ATTEMPTS="1"
+                DEB_URL="https://user:secret@example.com/d.deb?sig=secret",
+                DEB_SHA256=hashlib.sha256().hexdigest(), DST_INSTALL_ATTEMPTS="1",
             )
             self.assertEqual(done.stderr.splitlines()[0].strip(), f"dstnode-install: {reason}")
 

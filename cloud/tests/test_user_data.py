@@ -64,7 +64,7 @@ class UserDataTests(unittest.TestCase):
         url, sha256 = "https://example.com/dstnode.deb", "0123456789abcdef" * 4
         text = rendered("gcp", "storage", deb_url=url, deb_sha256=sha256)
         user_data.check(self, text, "storage", "gcp")
-        self.assertIn(f' /usr/local/sbin/dstnode-install, "{url}", "{sha256}"]', text)
+        self.assertIn(f'- [env, "DEB_URL={url}", "DEB_SHA256={sha256}",', text)
 
     def test_systemd_takes_the_units(self):
         """With the package's own unit, in a root of their own: no word from systemd is allowed."""

@@ -78,8 +78,9 @@ def check_reporting(test, commands, written):
     report, install = commands
     test.assertEqual(report[:3], ["systemctl", "enable", "--now"])
     test.assertIn(f"/etc/systemd/system/{report[-1]}", written)
-    test.assertEqual(install[:4], ["systemd-cat", "-t", "dstnode-install", "--stderr-priority=warning"])
-    test.assertIn(install[4], written)
+    test.assertEqual(install[3:7], ["systemd-cat", "-t", "dstnode-install", "--stderr-priority=warning"])
+    test.assertEqual(install[7:], ["/usr/local/sbin/dstnode-install"])
+    test.assertIn(install[7], written)
     reporter = "/usr/local/sbin/dstnode-report-boot"
     for script in SCRIPTS - {reporter}:
         test.assertIn(f"SYSLOG_IDENTIFIER={Path(script).name} ", written[reporter])

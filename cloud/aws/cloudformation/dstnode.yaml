@@ -226,47 +226,48 @@ Mappings:
           permissions: "0755"
           encoding: gz+b64
           content: |
-            H4sIAAAAAAACA41Y+1fbuBL+PX/FrBsIYVdxErqcrnvTbhYCzbkUOCTc272E5ghbSbz4kVpyeBT+9zsjyU5IS2kfB9safZrnNyNe
-            /eJehYkrZxUpFDCRV/Is6lS/tjz2WJEz3v59F9/a9OanySSc5hlXYZrgx/3BcLx3cnzQPzw/6w77J8cec4Xy3UCqJA3EY2XO/Ws+
-            FZ3qVnytRDwHxmQ+mYS3nUYgruoVlfE51LIY2AScqpV2atD71B9WMjHJpdiqw9cKgPBnKTgWmIWJVDyKPKi2HHi32UaBTKg8S6BV
-            eazwubK70lzNc4XH7/f+6nePxwdnJ8fD3vF+J0mTMFEi474KFwJwB5uS9V+A3QFLYf/0eup5R6l/7XnDMBYI1NlpNmGEoKAF5iRw
-            MidPSM/rMDZJM18wclEaBWjNnw6032226rC5abWvGnUc+mLULQ0rlrQhZDY4hU7VFkx4GIkArd1aA3oAhUvAEtil5wyYhNooGyVQ
-            o791B72BGNYbPgYWIzDRW5hEzETRwyy9YSLLUtxO+ifCV0wZo6HVJIm5EAGLwjjED+U7icBuU5uK58RC8YArToeBdiZL0nmW3t5B
-            bbumpd7CY2USiijQMqRugOomNdRdioDMcKTb2B451dbIgW0P8HG0dfF55Fxuj+ojp7HtjlrunOyeZmIODQ2YpfFY7lgbwziQNjO7
-            /x2M+x/3B2MM+OlJ/3josZlSc891W7t/NNq/v27Yn49uxJWQCrer9FoklK7WGGCf4PR8COwD1D4xfiOZ8NusWGVanCkVMSnQc4H0
-            0CFkK6nh8nnoagmnDg8PywyloLe1C0w4nwPGgJvtaO9SoQ/wJytOwPQnF1DSTHVJYoK0IbhLeBz6rq6SBJMyDDDSobpzg9TPY4r6
-            A+g42H2UozqxszQSFoQOZHSiG/LYRfPyDBGYnwkNxiPpltuuxZ2025yf2FelY77xCYJon8wzrMwJbEg0koCdUlmnNNfnWCFVozyE
-            CfgJ265DkMY8TDo85vdpgi5t+Gnc8BN4+xaeWaUlIbmPkPbYGtZeBs6G9DakM0pmggf0fst4fM9Ka2x4tEjNkoJT3UJ1oev7Qsp/
-            i7t+UHeKjwOB9qtyabkwJCB8fdAQpmoMywLDR8oLGU4Xr5EObqSHOnjWak/uOChgiGCFO60yQHlitUY8ha5nhsuJRcyTzGP4lxuI
-            hZvkUYRe9hGJ+cB2X9eXOM6ymAY7a6UksZbkTsOq1KgaFz+61a/INK/kDi4/EjXchGo21j6zVVqU2WqsW8tAc+0os2M9TeQsnKiS
-            N7u5mqVZeK87kgd/CZ5huJZloz2qK+Z7vrLMpRlk6kurHJ6e5onqWLKofj3c640/9obd/e6wO/5wMkDri3JsTNN0GomGbiYJjx5d
-            zCo8RXy0Au6iVdYhVkO2CLEe7QkSD1u6hlJitcprBQQ7iPgizTw41GcRvVgADN6E55EqWMYpU1HH7HDvdDwYnpx1D3vfC5xKM/SC
-            tQC5SldEEbypLIKnvXMVpVfWPZp52Zdb2O8P9k7+0zv7m5zz4WS/w+/zDBtX9cmYUAwDDZEsGom4cQrSWI09nliSOkHXCiUvOLtv
-            sj+Q/hukwghVzMSocRMmQXojRwio3IvP7y+xwTxNEz8KMecxxWxjqUn381Lh7v/Oz3rjvaN+73g47u933NGm2TAOg447r71oRH2t
-            1Wi8n2w2RZDdkpZTjmncNlFE4C+5yO46OACEbCEyScTebrbesGabNVubmZBpjqOGzk+5sdPdaB/gvyKcOggUSfxWNUY5P5dnHnbk
-            XBTd631Vq0FJRUK3LJaFNh60m+0Wa6JGuwX7GbpBGUQSxDH0E9hZbnu7dH9t4h/38OPQ1fRHIcfswjAmUcqDYkTRxE5zSkie0BSC
-            3G17PNI1JaBc+Yhla74WHyhNKBcMl0aprwOIjziKqBRqxm21Z/hAJ6LG020Bsx+HJatbMZhVW2+Rp25BzQSYsYlfpTREJtRP5xH3
-            Ba6FEmLuz8IEcVEdcUuzEwJijmZ3BdMoGoqV7DQNODbHThO/Y2njiGbaXZBq/5ai1a2t4hl+hVa9rpcvqBsaBGCRHtsu6Vg96zmk
-            qTUSPZwkqYIrAXaIxuCgf7TCYUxuKADLYwjQUkr/eDDsHh2Nu8Nh7+PpcOCx9ps3zUdn9bTlxvLBDLAG+ZlJHr0SJlPgU+wg1NJ3
-            miDNBhkJpIU1BU6754Oex3bwbBQK0kSgby3YGP9bD2O3mI+jdCpJPUpv+qYzg5ItjWMKGltAfD2RjduJhHcrDfHBipphHlcxhaZE
-            2uEE/UPTqsmXy7eUC4lWdgVTj9vP4+llnzNfZCqchD6NoJR3EaL/sopjXbUCtXJekZRJCudnR5BOgBeh/k1nJMVexxVmXALee0w+
-            rlDlJCxMqr4CNlVgc+c5E/FiAvlc1/fLQGv7bISMB57b/f1jcabF2ZSa08bG6P32o0kmqj8qioJH7J1LQxvP2IQvBaoEtHKXMhCO
-            uT/p24i+Oa1ph/phxw06T4anFep4Mj3ZCnKqeo8DHXw022yhFLpRcAYfugxXKHRaNcBCNBt/gyvExIvy2GzWKwXOunpPvbvU6wFH
-            6pJckDxKmtDksbyKQsuM1hgGLCQ5psqZY0V2KmUN2Zq6oFvmeoPEdWZCRpAock99ZAlTGq7PIpKTdxLZwVdUBMq+Bewf7G04R7F8
-            TsFq2IlptYwowAiljf66mox47qoT1hEzEadKoJHrA6WRs5188PcAmW3/u7/WsJLkpSBL0Sp0qP1m19wfm9EIcGt8HYR48yVGKzav
-            SZNnGwG1I3uMs3I/2ZA6RS/OtewltmusewwsOfG5oGA2D1ADkeHd4wCZuMPs+96Se+x3082HWY6aBevLxgsycomzpLtGXg0/U/Du
-            BavKSYpe12dBtCoJ1eUoGSieqSP6fUOfBusFj/AG1WmOkouB8STKnOGNHaU6PLrhd7J8J8FWk3z0rvTf9w9dJqBI+FUkXspBnXjf
-            7M3Msfq3HQyHD//6JRzM09X6KocCWGlfleUBAcfETTB9CaQSL14esH8g4FS+sVorbtCLVvPE5MoPbV3bYS0pKaPyf0zcMO1eFAAA
+            H4sIAAAAAAACA41YeVPbyBL/35+iVzEYszuWbbJUVjwn8QIhrkeAwmY3+zBxDdLY1qLD0Yw4zXd/3TMj2TghJEchafo+ft3Dq1/c
+            yzBx5bQihQIm8kqeRZ3qQ8tj1Ye9/T9HZ6eHHnt8rMgpb/++jSft4qT/sYtf9KGfJuNwkmdchWmCNHv9wWj3+OhD7+DstDvoHR95
+            zBXKdwOpkjQQj5UZ96/4RHSqG/GVEvEMGJP5eBzedhqBuKxXVMZnUMtiYGNwqpbaqcH+596gkolxLsVGHR4qAMKfpuBYwSxMpOJR
+            5EG15cDb9TYSZELlWQKtymOFz5TlSnM1yxWqR0d63aPRh9Pjo8H+0V4nSZMwUSLjvgqvBSAHm1BgvgK7A5bC3snVxPMOU//K8wZh
+            LFBQZ6vZhCEKBU0wI4LjGUVCel6HsXGa+YJRiNIoQG/eO9B+u96qw/q6tb5qzHHoizG3dKw40o6Q2+AUNlVbMOZhJAL0dmNF0BwU
+            HgFLYJueM2ASasNsmECN/tYdjAbKsNHwMeeYgbFmYRJlJooepukNE1mWIjvZnwhfMWWchlaTKGZCBCwK4xA/lO9EAttN7SrqiYXi
+            AVeclIEOJkvSWZbe3kFts6apduCxMg5FFGgaMjdAc5Ma2i5FQG440m1sDp1qa+jApgf4ONw4/zJ0LjaH9aHT2HSHLXdGfk8yMYOG
+            Fpil8UhuWR/DOJC2Mrt/90e9T3v9ESb85Lh3NPDYVKmZ57qt7T8a7d9fN+zPRzfiSkiF7Cq9EgmVq3UG2Gc4ORsA+wi1z4zfSCb8
+            NitOmSZnSkVMCoxcID0MCPlKZrh8FrqawqnDfL6oUEp6W4fApPM5wZhww47+Lgz6CO9ZoQHLn0JARTPRLYkF0obgLuFx6Lu6SxIs
+            yjDATIfqzg1SP48p63PQebB8VKO6sLM0ElYIKWSk0Q157KJ7eYYSmJ8JLYxH0i3ZrsSdtGzOT/BVSc03MUEhOiazDDtzDGsSnSTB
+            TmmsU7rrc+yQqjEewgT8hG3WIUhjHiYdHvP7NMGQNvw0bvgJ7OzAM6d0JCT3UaRVW8Pey8BZk96adIbJVPCA3m8Zj+9Z6Y1Njyap
+            WVBwqhtoLnR9X0j5X3HXC+pO8bEv0H9VHi0OBiQIX+dahOkag7LA8JHqQoaT69cIBzfSQxs867UntxwkMECwhJ3WGKA6sVajPIWh
+            ZwbaCUXMk8xj+I8biGs3yaMIo+yjJOYD235dX8hxFs3U31ppJYm9JLca1qRG1YT40a0+INK8klt4/EjQcBOq6UjHzHZp0WbLuW4t
+            Es11oAzHapnIaThWJW52czVNs/BeTyQP/hQ8w3Qt2kZHVHfM92JlkUsjyMSX1jjUnuaJ6liwqD4c7O6PPu0PunvdQXf08biP3hft
+            2Jik6SQSDT1MEh49ulhVqEV8sgTudavsQ+yG7DrEfrQaJCpbhIZKYrnLa4UI9iHi12nmwYHWRfBiBWDyxjyPVIEyTlmKOmcHuyej
+            /uD4tHuw/73EqTTDKFgPEKt0RxTJm8gieTo6l1F6acOjkZd9vYW9Xn/3+K/9038oOB+P9zr8Ps9wcFWfrAnFMtAQyXUjETdOARrL
+            uUeNJaiT6Fph5Dln9032B8J/g0wYoomZGDZuwiRIb+QQBSr3/Mu7CxwwT8vEj0KseSwxO1hq0v2yMLj7v7PT/dHuYW//aDDq7XXc
+            4bphGIVBx53VXnSivjJqtLyfHDZFkt0SllOOZdw2WUTBX3OR3XVwAQjZtcgkAXu72XrDmm3WbK1nQqY5rhq6PuXaVnet/QH/FenU
+            SaBM4reqccr5uTrzcCLnophe76raDCoqIrplsSys8aDdbLdYEy3aLtDPwA3SoCRBGEM/gZ3mdrZL99cm/nEPPg1cDX+UcqwuTGMS
+            pTwoVhQN7LSnhBQJDSGI3XbGI1xTAcqlj9i25mvxgcqEasFgaZT6OoH4iKuISqFmwlZ7Bg90IWp5eixg9eOyZG0rFrNqawdx6hbU
+            VIBZm/hlSktkQvN0FnFf4FkoIeb+NExQLpojbml3QoFYo9ldgTSKlmIlO00jHIdjp4nfsbVxRTPjLkh1fEvS6sZG8Qy/Qqte18fn
+            NA2NBGCRXtsuSK3e9Ryy1DqJEU6SVMGlALtEY3IwPtrgMKYwFAJLNSTQQkrvqD/oHh6OuoPB/qeTQd9j7Tdvmo/OsrYFY/lgFlgj
+            +ZlNHqMSJhPgE5wgNNK3miANg4wEwsKKASfds/6+x7ZQNxIFaSIwtlbYCP/bCOO0mI2idCLJPCpv+qYrg4otjWNKGruG+GosG7dj
+            CW+XBuLckpplHk+xhCYE2uEY40PbqqmXix2qhUQbuyRTr9vPy9PHPme+yFQ4Dn1aQanuIpT+y7IcG6olUUv6iqJMUsArHKRj4EWq
+            f9MVSbnXeYUpl4D3HlOPS1A5DguXqq+ATRTY2nnORbyYQD7T/f2yoBU+myETgee4v68Wd1qxsjLYsUH4UpNznBZf3IvN9/gw3wE5
+            f9fYnM9rpj90n1LzFHhj72baBBNB2xglQZUULt25jAjH3LP0rUXfsFa8QD9wMgedJ0vWEsQ82bJspzlVzeNABx8Nm22owjZKIt7D
+            GZ5QirVpgA1rGH+DS5SJF+qRYdYnhZxV855mYWHXHFfvEoQQZEo40SCzuLJCy6zgmC5sODmiDpth53YqZa/Z3jun2+jqIMVzZlJL
+            IpHknubNQkzpuNZFYCjvJKKIr6hZlH0L2L84A3HfYvmMktWwm9Vyu1GCUZR2+mG5aFHvchBWJWYiTpVAJ1cXT0NnJ37/nz4i4N53
+            f/1hKSlKQZaiVxhQ+82euT92oxEga3wVhHhDJuQrmFeoKbKNgMaWVeMs3WPWpC7R8zNNe4FjHfEBE0tBfC4pWM19tEBkeEf5gIjd
+            YfZ9d4FR9ruZ+oMsR8uC1WMTBRm5hG3SXQG5hp8pePuCV+XGRa+rOyN6lYTqYpj0Fc/UIf1eokcL+DWP8KbVaQ6T876JJNKc4s0e
+            qTo8uuF3snwnwlaTYvS2jN/3lS4KUCT8MhIv1aAuvG94M6NW/1aE4ZLiX70kB+t0ub/K5QGWxlxloSDgWLgJli8JqcTXLy/iPyBw
+            Kt94rQ030ouR9MTlyg99XeGwnpSQUfk/Tg2IHaEUAAA=
       ReportBoot: |
         - path: /usr/local/sbin/dstnode-report-boot
           permissions: "0755"
           encoding: gz+b64
           content: |
-            H4sIAAAAAAACA31Q0U7CMBR931dcJw6NqRMfIduLoFmCkDB4MGJIWS+u2rRL20EI7t9tYTziS9vbc+85557rq3jNZWzKwKAFgnVg
-            6P72Dg5QaS7tBrrMWKkYkrVStg83Zim7EHZ6IaRp2DkM8/nqeTrJp+NRn8QMt3GhpFECm3AAjScDY6m2yIJDAFBLywV8AGHQDs8W
-            k3n25od1LeNWrAnhE6II2hJKpMKWQIhGyvaQHoVkLQQ8pVFvAEyBEYgV9B59IdFJeelje9BAFHyrWksqCisci1/FXRslhNq5h+AS
-            TUKFx06nW15pbvfJjmrJ5Zf7UrWtapsU1MLS0efv+Xj6usqGI+f/JRvNkrPZiwjh0mXh+C93bNAWJTFYaLTmfx3nESuqkTBufuAe
-            FpNsfsYeDOotLxB+HcOu5AKPUQDR4Hc9BebyCTu+DNvM/gDwBcY3DAIAAA==
+            H4sIAAAAAAACA31QwU4CMRS871eMK4LG1BWPmuUiaDZBMAIHo2ZTdx9utWk3bVdCkH+3hfWIl7bTN2/mvTk+St6FSmwVWXJg1ESW
+            r0/PsEFthHJL9ErrlC6JvWvtrnFiX1UPcacfYzCIO5vhbJ7fTiez6Xh0zZKSvpNCK6slbeMbbIMYrOPGURltIqBRTki8gJVom58W
+            k3n2EJpNo5LWbBvjDd0uWoiKuHQVGDPEyzUGOyPVSImrQbd/g1LDSqIa/csAFHmrYL2jR1t0o0/dGMVl4aRXCav4a6ml1Cv/kEKR
+            TbkMtf3pl9dGuHW64kYJ9eG/dOPqxqUFd3j18vnseTYfPQzzxSSbp+2gF5bMtygI58gfs2Hax6Hqwlcv4TXG0/s8G458CHfZ6OmP
+            yoTysflRgtVh1pJcUTFLhSFn/+HVhmpuiJXCfuHHS64qIWkXD5hB2H8fos8s7gQYtzn+AkHPxQAgAgAA
       ReportService: |
         - path: /etc/systemd/system/dstnode-report.service
           permissions: "0644"
@@ -724,8 +725,8 @@ Resources:
                     EnvironmentFile=/run/dstnode-disk/capacity.env
                 runcmd:
                 - [systemctl, enable, --now, --no-block, --no-reload, dstnode-report.service]
-                - [systemd-cat, -t, dstnode-install, --stderr-priority=warning,
-                  /usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
+                - [env, "DEB_URL=${DebUrl}", "DEB_SHA256=${DebSha256}",
+                  systemd-cat, -t, dstnode-install, --stderr-priority=warning, /usr/local/sbin/dstnode-install]
           # user-data of a coordinator: end
 
   CoordinatorGroup:
@@ -886,8 +887,8 @@ Resources:
                     EnvironmentFile=/run/dstnode-disk/capacity.env
                 runcmd:
                 - [systemctl, enable, --now, --no-block, --no-reload, dstnode-report.service]
-                - [systemd-cat, -t, dstnode-install, --stderr-priority=warning,
-                  /usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
+                - [env, "DEB_URL=${DebUrl}", "DEB_SHA256=${DebSha256}",
+                  systemd-cat, -t, dstnode-install, --stderr-priority=warning, /usr/local/sbin/dstnode-install]
           # user-data of a storage: end
 
   StorageGroup:
@@ -1059,8 +1060,8 @@ Resources:
                     LoadCredential=root-secret-key:/run/dstnode-secrets/root-secret-key
                 runcmd:
                 - [systemctl, enable, --now, --no-block, --no-reload, dstnode-report.service]
-                - [systemd-cat, -t, dstnode-install, --stderr-priority=warning,
-                  /usr/local/sbin/dstnode-install, "${DebUrl}", "${DebSha256}"]
+                - [env, "DEB_URL=${DebUrl}", "DEB_SHA256=${DebSha256}",
+                  systemd-cat, -t, dstnode-install, --stderr-priority=warning, /usr/local/sbin/dstnode-install]
           # user-data of a gateway: end
 
   GatewayGroup:
