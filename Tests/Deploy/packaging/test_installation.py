@@ -206,6 +206,18 @@ class Installation(unittest.TestCase):
         wait_until("the service runs", lambda: self.state() == "active", 30)
         self.machine.run(f"test -e {data}/node/node.json")
 
+    def test_all_disks_late(self):
+        """a node is restarted until one of its disks in /etc/fstab is mounted"""
+        self.configure(DATA_PATHS="/opt/dstorage/disk{1...2}")
+        self.machine.run(
+            "for disk in /opt/dstorage/disk{1,2}; do mkdir -p $disk; "
+            "echo tmpfs $disk tmpfs size=4g,uid=$(id -u dstnode),mode=0700,nofail >>/etc/fstab; done; "
+            "systemctl start --no-block dstnode"
+        )
+        wait_until("an exit", lambda: self.machine.show("dstnode", "ExecMainStatus")["ExecMainStatus"] == "75", 30)
+        self.machine.run("mount --all")
+        wait_until("the service runs", lambda: self.state() == "active", 30)
+
     def test_purged_without_disk(self):
         """purge keeps the keys of a data disk that is not mounted"""
         self.configure()

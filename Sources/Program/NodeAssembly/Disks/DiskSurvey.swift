@@ -53,7 +53,10 @@ package struct DiskSurvey: Sendable {
         try survey.checkConflicts()
         if survey.usable.isEmpty, survey.catalogueCluster == nil {
             let isSlow = survey.disks.contains { $0.inspection == .failure(.unresponsive) }
-            throw NoDiskLeft(problems: survey.problems, needsOperator: !isSlow)
+            // A disk of /etc/fstab may still be mounted, so the node is restarted for it too.
+            let mayAppear =
+                isSlow || survey.disks.contains { (try? UnmountedDisk.check($0.path)) == nil }
+            throw NoDiskLeft(problems: survey.problems, needsOperator: !mayAppear)
         }
         if configuration.isAllInOne { try survey.chooseHome() }
         return survey
