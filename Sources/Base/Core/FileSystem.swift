@@ -8,6 +8,9 @@ package struct FileSystem: Equatable, Sendable {
     /// Equal for paths that fail together and share their free space: those of one file system,
     /// the subvolumes of one btrfs file system, and the datasets of one ZFS pool.
     package let pool: String
+    /// The device number and the directory of it that is mounted, such as `8:1/srv`. Only bind
+    /// mounts and subvolumes have a directory other than `/`.
+    package let origin: String
 
     private static let mountTableBytesMax: Int = 16 << 20
 
@@ -16,12 +19,16 @@ package struct FileSystem: Equatable, Sendable {
         var status = stat()
         guard stat(path, &status) == 0, let resolved = realpath(path, nil) else { return nil }
         defer { free(resolved) }
-        // Without /proc, each device number counts as a pool.
-        let table: Data? = try? SystemFile.read(
-            "/proc/self/mountinfo", bytesMax: Self.mountTableBytesMax)
         self.init(
             realPath: String(cString: resolved), device: UInt64(status.st_dev),
-            mountTable: String(decoding: table ?? Data(), as: UTF8.self))
+            mountTable: Self.mountTable())
+    }
+
+    /// Empty without `/proc`. Each device number then counts as a pool.
+    package static func mountTable() -> String {
+        let table: Data? = try? SystemFile.read(
+            "/proc/self/mountinfo", bytesMax: mountTableBytesMax)
+        return String(decoding: table ?? Data(), as: UTF8.self)
     }
 
     /// Of the path, or of the nearest directory above it that exists.
@@ -39,6 +46,7 @@ package struct FileSystem: Equatable, Sendable {
         var found: (point: String, numbers: Substring, type: Substring, source: Substring) = (
             "", "", "", ""
         )
+        var root: Substring = ""
         for line in mountTable.split(separator: "\n") {
             let fields: [Substring] = line.split(separator: " ")
             guard let dash = fields.firstIndex(of: "-"), dash > 4, dash + 2 < fields.count else {
@@ -50,7 +58,9 @@ package struct FileSystem: Equatable, Sendable {
                 point.count >= found.point.count
             else { continue }
             found = (point, fields[2], fields[dash + 1], fields[dash + 2])
+            root = fields[3]
         }
+        origin = found.numbers + Self.unescaped(root)
         type = String(found.type)
         mountPoint = found.point
         pool =

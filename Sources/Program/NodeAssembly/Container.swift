@@ -47,11 +47,7 @@ enum Container {
 
     /// Docker and Podman name such a volume with 64 hex digits.
     static func isOnAnonymousVolume(_ path: String) -> Bool {
-        // Of each mount, field 3 is its source directory and field 4 its mount point.
-        let mounts = (read("self/mountinfo") ?? "").split(separator: "\n")
-            .map { $0.split(separator: " ") }
-            .filter { $0.count > 4 && (path + "/").hasPrefix($0[4] + "/") }
-        let source = mounts.max { $0[4].count < $1[4].count }?[3].split(separator: "/") ?? []
+        let source = FileSystem(nearest: path)?.origin.split(separator: "/") ?? []
         guard source.last == "_data", let name = source.dropLast().last else { return false }
         return name.count == 64 && name.allSatisfy(\.isHexDigit)
     }
