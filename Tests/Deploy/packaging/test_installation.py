@@ -200,11 +200,43 @@ class Installation(unittest.TestCase):
         self.machine.run(f"ln -s {data} /opt/dstorage/link")
         self.configure(DATA_PATH="/opt/dstorage/link/node")
         self.machine.run("systemctl start --no-block dstnode")
-        wait_until("the refusal", lambda: "that disk is not mounted" in "".join(self.machine.journal()), 30)
+        self.wait_for_refusal("that disk is not mounted")
         self.assertEqual(self.machine.run(f"ls -A {data}"), "")
         self.machine.run(f"mount {data}")
         wait_until("the service runs", lambda: self.state() == "active", 30)
         self.machine.run(f"test -e {data}/node/node.json")
+
+    def test_unmounted_bind_mount(self):
+        """nor where /etc/fstab binds a directory of a late disk, which a dangling link leads to"""
+        self.machine.run(
+            "install -d -o dstnode /opt/dstorage/data /mnt/big/objects; "
+            "ln -s data/node /opt/dstorage/link; "
+            "echo tmpfs /mnt/big tmpfs size=4g,nofail >>/etc/fstab; "
+            "echo /mnt/big/objects /opt/dstorage/data none bind,nofail >>/etc/fstab"
+        )
+        self.configure(DATA_PATH="/opt/dstorage/link")
+        self.machine.run("systemctl start --no-block dstnode")
+        self.wait_for_refusal("lists at /opt/dstorage/data, but that disk is not mounted")
+        # Too early: this binds the directory beneath the disk.
+        self.machine.run("mount /opt/dstorage/data")
+        self.wait_for_refusal("lists at /mnt/big, but that disk is not mounted")
+        self.assertEqual(self.machine.run("find /mnt/big/objects -mindepth 1"), "")
+        self.machine.run(
+            "systemctl stop dstnode; umount /opt/dstorage/data; mount /mnt/big; "
+            "install -d -o dstnode /mnt/big/objects/node; mount /opt/dstorage/data; systemctl start dstnode"
+        )
+        self.machine.run("test -e /mnt/big/objects/node/node.json")
+
+    def test_unreadable_fstab(self):
+        """a blank node on the system disk starts only once it can see that it belongs there"""
+        self.configure()
+        self.machine.run("touch /etc/fstab; chmod 0600 /etc/fstab; systemctl start --no-block dstnode")
+        self.wait_for_refusal("cannot read /etc/fstab")
+        self.machine.run("chmod 0644 /etc/fstab; systemctl restart dstnode")
+        self.machine.run("chmod 0600 /etc/fstab; systemctl restart dstnode")
+
+    def wait_for_refusal(self, text):
+        wait_until(f"the journal has {text!r}", lambda: text in "".join(self.machine.journal()), 30)
 
     def test_all_disks_late(self):
         """a node is restarted until one of its disks in /etc/fstab is mounted"""
@@ -235,6 +267,28 @@ class Installation(unittest.TestCase):
         before = self.machine.show("dstnode@disk2", "MainPID")
         self.assertNotIn("not starting", self.machine.run("dpkg --install dstnode_*.deb"))
         self.assertNotIn(self.machine.show("dstnode@disk2", "MainPID"), (before, {"MainPID": "0"}))
+
+    def test_failed_restart_fails_the_upgrade(self):
+        """dpkg fails while a node that it stopped is down, and its further tries stop no other node"""
+        self.configure()
+        self.machine.run("systemctl start dstnode\n" + block("instance"))
+        other = self.machine.show("dstnode@disk2", "MainPID")
+        self.cluster.edit(self.machine, {"CAPACITY_GB": "lots"})
+        for command in ("dpkg --install dstnode_*.deb", "dpkg --configure dstnode"):
+            self.assertIn("Once dstnode.service runs again", self.machine.run(f"! {command}"))
+            self.assertEqual(self.machine.show("dstnode@disk2", "MainPID"), other)
+        self.configure()
+        self.machine.run("dpkg --configure dstnode")
+        self.assertEqual(self.state(), "active")
+        self.assertNotIn(self.machine.show("dstnode@disk2", "MainPID"), (other, {"MainPID": "0"}))
+
+    def test_upgraded_beside_a_failed_node(self):
+        """a node that was down before keeps neither the upgrade nor the other nodes back"""
+        self.configure(CAPACITY_GB="lots")
+        self.machine.run(block("instance"))
+        other = self.machine.show("dstnode@disk2", "MainPID")
+        self.assertIn("cannot restart dstnode.service", self.machine.run("dpkg --install dstnode_*.deb"))
+        self.assertNotIn(self.machine.show("dstnode@disk2", "MainPID"), (other, {"MainPID": "0"}))
 
     def test_dpkg_does_not_wait(self):
         """an upgrade ends while the node waits for a unit, and the node starts after that unit"""
