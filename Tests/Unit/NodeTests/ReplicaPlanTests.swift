@@ -42,6 +42,17 @@ struct ReplicaPlanTests {
         #expect(plan.steps == [.stop(node(0))])
     }
 
+    @Test func `the younger of two replicas on one disk moves to another`() {
+        var plan = plan([.current, .current, .current], voters: [0, 1, 2])
+        for (index, disk) in ["x", "x", "y"].enumerated() { plan.replicas[index].disk = disk }
+        #expect(plan.lacksRedundancy && plan.steps == [.create(place: "a")])
+        plan.replicas.append(.init(node: node(3), state: .current, disk: "a"))
+        plan.up.insert(node(3))
+        #expect(plan.lacksRedundancy && plan.steps == [.stop(node(1))])
+        plan.voters = [[1, 2, 3].map(node)]
+        #expect(!plan.lacksRedundancy && plan.steps == [.stop(node(0))])
+    }
+
     @Test func `a voter without a successor keeps running on a removed disk`() {
         var plan = plan([.current, .current, .current], voters: [0, 1, 2], places: 2)
         plan.replicas[0].isLeaving = true

@@ -13,6 +13,9 @@ extension ReplicaMachine {
         var isStandalone: Bool = true
         /// `REPLICATE_CATALOGUE`.
         var mayGrow: Bool = true
+
+        /// Equal for places on one disk.
+        func disk(of place: String) -> String { sharedDisks[place] ?? place }
     }
 
     /// The gateway's view of the cluster.

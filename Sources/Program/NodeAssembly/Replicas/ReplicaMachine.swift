@@ -183,7 +183,8 @@ struct ReplicaMachine: Sendable {
             slot.run?.node.map {
                 .init(
                     node: $0, state: slot.isCurrent ? .current : .starting,
-                    isLeaving: cluster.leaving.contains(slot.directory.place))
+                    isLeaving: cluster.leaving.contains(slot.directory.place),
+                    disk: setup.disk(of: slot.directory.place))
             }
         }
         var up: Set<NodeID> = Set(cluster.members.filter { $0.value.state == .up }.keys)
@@ -213,7 +214,7 @@ struct ReplicaMachine: Sendable {
     }
 
     private func sparePlaces(in cluster: ClusterFacts) -> [String] {
-        let taken: Set<String> = Set(runningPlaces.map { setup.sharedDisks[$0] ?? $0 })
+        let taken: Set<String> = Set(runningPlaces.map(setup.disk))
         // Nothing probes a separate `DATA_PATH`, so it gets one try for each start.
         let own: [String] = [setup.ownPlace].compactMap { $0 }.filter {
             createdAt[$0] == nil && !surveyed.contains($0)

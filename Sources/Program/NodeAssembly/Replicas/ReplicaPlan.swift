@@ -13,6 +13,8 @@ struct ReplicaPlan: Sendable {
         var state: State
         /// Its disk is drained or removed.
         var isLeaving: Bool = false
+        /// `nil` unless it runs.
+        var disk: String?
     }
 
     enum Step: Equatable, Sendable {
@@ -56,12 +58,25 @@ struct ReplicaPlan: Sendable {
     /// Whether the loss of one disk would stop the catalogue, although the disks could prevent
     /// that.
     var lacksRedundancy: Bool {
-        wantedCount > 1
-            && voters?.allSatisfy { $0.count(where: up.contains) >= Self.replicaCount } != true
+        let apart: Set<NodeID> = up.subtracting(duplicates)
+        return wantedCount > 1
+            && voters?.allSatisfy { $0.count(where: apart.contains) >= Self.replicaCount } != true
+    }
+
+    /// The replicas that share their disk with one that stays there: a voter, or else the oldest.
+    /// Release 0.4.0 put two on a separate `DATA_PATH`.
+    private var duplicates: Set<NodeID> {
+        var taken: Set<String> = []
+        let ranked: [Replica] =
+            replicas.filter { votes($0.node) } + replicas.filter { !votes($0.node) }
+        return Set(ranked.filter { $0.disk.map { !taken.insert($0).inserted } == true }.map(\.node))
     }
 
     var steps: [Step] {
-        let staying: [Replica] = replicas.filter { $0.state != .down && !$0.isLeaving }
+        let unwanted: Set<NodeID> = duplicates.union(replicas.filter(\.isLeaving).map(\.node))
+        let staying: [Replica] = replicas.filter {
+            $0.state != .down && !unwanted.contains($0.node)
+        }
         let missing: Int = max(0, wantedCount - staying.count)
         let created: [Step] = sparePlaces.prefix(missing).map(Step.create)
         guard let voters, created.isEmpty else { return created }
@@ -75,7 +90,7 @@ struct ReplicaPlan: Sendable {
             $0.count >= Self.replicaCount && !up.isSubset(of: $0)
         }
         let leaving: Replica? = replicas.first {
-            $0.isLeaving && $0.state != .down && (canLoseVoter || !votes($0.node))
+            unwanted.contains($0.node) && $0.state != .down && (canLoseVoter || !votes($0.node))
         }
         let surplus: Replica? = staying.count > wantedCount ? staying.last { !votes($0.node) } : nil
         return (leaving ?? surplus).map { [.stop($0.node)] } ?? []

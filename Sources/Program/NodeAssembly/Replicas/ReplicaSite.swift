@@ -37,7 +37,8 @@ struct ReplicaSite: Sendable {
     var setup: ReplicaMachine.Setup {
         ReplicaMachine.Setup(
             places: places,
-            sharedDisks: node.disks.cataloguePath.map { [$0: catalogueDisk] } ?? [:],
+            sharedDisks: catalogueDisk.isEmpty
+                ? [:] : node.disks.cataloguePath.map { [$0: catalogueDisk] } ?? [:],
             ownPlace: ownPlace?.path, isStandalone: node.isStandalone,
             mayGrow: node.settings[.node.replicateCatalogue])
     }
