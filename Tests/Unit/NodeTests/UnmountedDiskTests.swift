@@ -15,6 +15,8 @@ import Testing
         /var/srv /srv none defaults,bind 0 0
         LABEL=big /mnt/big xfs nofail
         /mnt/big/objects /objects none bind,nofail
+        /objects /chained none bind,nofail
+        /mnt /all none rbind
         /same /same none bind,noexec
         incomplete
         """
@@ -40,10 +42,9 @@ import Testing
         #expect(missing(path, mounts: ["8:2 / /opt"]) == expected)
     }
 
-    @Test func everyDiskAboveAPathMustBeMounted() {
-        #expect(missing("/opt/dstorage/data", mounts: ["8:3 / /opt/dstorage"]) == "/opt")
-        #expect(
-            missing("/opt/dstorage/data", mounts: ["8:2 / /opt", "8:3 / /opt/dstorage"]) == nil)
+    @Test func aPathOnItsOwnDiskPasses() {
+        #expect(missing("/opt/dstorage/data") == "/opt")
+        #expect(missing("/opt/dstorage/data", mounts: ["8:3 / /opt/dstorage"]) == nil)
     }
 
     /// systemd mounts each directory of `ReadWritePaths=` onto itself.
@@ -59,6 +60,10 @@ import Testing
         #expect(missing("/objects", mounts: [early]) == "/mnt/big")
         #expect(missing("/objects", mounts: [early, "8:4 / /mnt/big"]) == "/mnt/big")
         #expect(missing("/objects", mounts: ["8:4 / /mnt/big", "8:4 /objects /objects"]) == nil)
+        #expect(
+            missing("/chained", mounts: [early, "8:1 /mnt/big/objects /chained"]) == "/mnt/big")
+        #expect(missing("/all/big", mounts: ["8:1 /mnt /all"]) == "/mnt/big")
+        #expect(missing("/all/big", mounts: ["8:1 /mnt /all", "8:4 / /all/big"]) == nil)
         // A service's sandbox may hide the source.
         #expect(missing("/objects", mounts: ["8:4 /objects /objects"]) == nil)
     }

@@ -109,6 +109,7 @@ struct BackupCommand: AsyncParsableCommand {
 
         private func create() async throws {
             let location = try BackupLocation(to)
+            try refuseUnmountedDisk(at: location)
             let target = try location.target(s3: try access().s3)
             // A limit on file sizes then fails the write, which is cleaned up.
             signal(SIGXFSZ, SIG_IGN)
@@ -152,6 +153,19 @@ struct BackupCommand: AsyncParsableCommand {
         }
 
         /// The backup itself reports a target or a gateway that cannot be reached.
+        /// The backup would fill the system disk, and the right disk would later hide it. A target
+        /// that is in use there passes.
+        private func refuseUnmountedDisk(at location: BackupLocation) throws {
+            guard case .directory(let path) = location,
+                let point = UnmountedDisk.missingMount(for: path)
+            else { return }
+            let names: [String] = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
+            guard !names.contains(where: { BackupID($0) != nil }) else { return }
+            throw CommandFailure(
+                "\(path) belongs on the disk that /etc/fstab lists at \(point.printable), but that "
+                    + "disk is not mounted: mount it, or remove its line from /etc/fstab")
+        }
+
         private func warnOfPlace(_ target: any BackupTarget, _ client: SignedClient) async {
             guard let fileSystem = try? await target.fileSystem() else { return }
             let dataPaths: [String] = (try? access().dataPaths) ?? []

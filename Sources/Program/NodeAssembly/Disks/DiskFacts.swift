@@ -24,6 +24,8 @@ struct DiskFacts: Sendable, Equatable {
     var pool: String?
     /// The file systems on which its own is mounted.
     var outerDevices: Set<UInt64> = []
+    /// The mount point of a disk that should hold it according to `/etc/fstab`, but does not.
+    var missingMount: String?
     /// The storage node's data directory; `nil` on a blank disk.
     var directory: String?
     var identity: NodeIdentity?
@@ -73,6 +75,7 @@ struct DiskFacts: Sendable, Equatable {
         let parts = facts.realPath.split(separator: "/")
         let ancestors = parts.indices.map { "/" + parts[..<$0].joined(separator: "/") }
         facts.outerDevices = Set(ancestors.compactMap(Container.device)).subtracting([facts.device])
+        facts.missingMount = UnmountedDisk.missingMount(for: drive)
         // A new drive gets the node's directory when its storage node starts.
         if drive != path, access(path, F_OK) != 0, errno == ENOENT { return .success(facts) }
         do {

@@ -13,6 +13,11 @@ struct DiskRules: Sendable {
     /// An empty mount point looks like a blank disk, and differs only in its file system. A
     /// directory that has joined a cluster is evidently there, wherever it is.
     func mountProblem(of disk: DiskFacts, among others: [DiskFacts]) -> DiskProblem? {
+        if let point = disk.missingMount, disk.identity?.cluster == nil {
+            return DiskProblem(
+                "it is not mounted, although /etc/fstab lists a disk at \(point): mount the disk, "
+                    + "or remove its line")
+        }
         let used = Set(others.filter { $0.identity?.cluster != nil }.map(\.device))
         let expectsMount = followsOtherDisks && !used.isEmpty && !used.contains(disk.device)
         guard requiresMounts || expectsMount, disk.identity?.cluster == nil else { return nil }

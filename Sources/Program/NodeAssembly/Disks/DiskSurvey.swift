@@ -45,7 +45,7 @@ package struct DiskSurvey: Sendable {
     }
 
     /// - Returns: `nil` without `DATA_PATHS`.
-    /// - Throws: ``DiskProblem``, ``NoDiskLeft``.
+    /// - Throws: ``DiskProblem``, ``NoDiskLeft``, ``UnmountedDisk``.
     static func forStart(_ configuration: NodeConfiguration) throws -> DiskSurvey? {
         guard !configuration.disks.paths.isEmpty else { return nil }
         var survey = DiskSurvey(configuration)
@@ -53,13 +53,28 @@ package struct DiskSurvey: Sendable {
         try survey.checkConflicts()
         if survey.usable.isEmpty, survey.catalogueCluster == nil {
             let isSlow = survey.disks.contains { $0.inspection == .failure(.unresponsive) }
-            // A disk of /etc/fstab may still be mounted, so the node is restarted for it too.
-            let mayAppear =
-                isSlow || survey.disks.contains { (try? UnmountedDisk.check($0.path)) == nil }
-            throw NoDiskLeft(problems: survey.problems, needsOperator: !mayAppear)
+            throw NoDiskLeft(
+                problems: survey.problems, needsOperator: !isSlow && survey.late == nil)
         }
-        if configuration.isAllInOne { try survey.chooseHome() }
+        do {
+            if configuration.isAllInOne { try survey.chooseHome() }
+        } catch {
+            // The catalogue may be on that disk.
+            if let late = survey.late { throw late }
+            throw error
+        }
         return survey
+    }
+
+    /// A disk of `/etc/fstab` may still be mounted, so systemd must start the node again for it.
+    private var late: UnmountedDisk? {
+        for (path, inspection) in disks {
+            guard case .failure(let problem) = inspection, problem != .unresponsive,
+                let point = UnmountedDisk.missingMount(for: path)
+            else { continue }
+            return .listed(path: path, mountPoint: point)
+        }
+        return nil
     }
 
     var usable: [DiskFacts] { disks.compactMap { try? $0.inspection.get() } }

@@ -1,3 +1,4 @@
+import Core
 import Foundation
 import Logging
 import NodeConfiguration
@@ -31,6 +32,12 @@ package enum DataPathCheck {
         let path = loaded.configuration.dataPath
         try refuseMinIOData(path)
         try UnmountedDisk.check(path)
+        if loaded.configuration.isAllInOne, loaded.configuration.disks.paths.isEmpty {
+            // The chunks or the catalogue may have a disk of their own.
+            for role in [NodeRole.storage, .coordinator] {
+                try UnmountedDisk.check(AllInOneLayout(path: path).path(of: role))
+            }
+        }
         let isFromMinIO = loaded.isFromMinIO(.node.dataPath) || loaded.isFromMinIO(.node.dataPaths)
         let existing = Container.nearestExisting(path)
         let failure = access(existing, W_OK | X_OK) == 0 ? 0 : errno

@@ -1,7 +1,8 @@
 import Core
 import Foundation
+import NodeConfiguration
 
-/// The data directory is blank, and may belong on a disk of `/etc/fstab` that is not mounted. A
+/// The data directory holds no node, and may belong on a disk of `/etc/fstab` that is not mounted. A
 /// node would start there as a new node, and the disk would later hide what it stored.
 package enum UnmountedDisk: Error, Equatable, CustomStringConvertible {
     case listed(path: String, mountPoint: String)
@@ -17,7 +18,7 @@ package enum UnmountedDisk: Error, Equatable, CustomStringConvertible {
 
     private static let tableFile: String = "/etc/fstab"
     private static let tableBytesMax: Int = 1 << 20
-    /// As in the kernel.
+    /// As in the kernel. It also limits a chain of bind mounts.
     private static let linksMax: Int = 40
 
     package var description: String {
@@ -33,27 +34,38 @@ package enum UnmountedDisk: Error, Equatable, CustomStringConvertible {
         }
     }
 
-    /// A directory that already holds files passes, so a node that lives there keeps starting.
+    /// A directory that already holds a node passes, so that node keeps starting. Other files prove
+    /// nothing: operators leave markers in empty mount points.
     package static func check(_ path: String) throws(UnmountedDisk) {
-        let names: [String]? = try? FileManager.default.contentsOfDirectory(atPath: path)
+        guard access(path + "/node.json", F_OK) != 0, !AllInOneLayout(path: path).exists else {
+            return
+        }
+        if let point = missingMount(for: path) { throw .listed(path: path, mountPoint: point) }
         // Containers and some systems have no such file.
-        guard names?.allSatisfy({ $0 == "lost+found" }) ?? true, access(tableFile, F_OK) == 0
-        else { return }
-        let table: Data
-        do {
-            let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: tableFile))
-            table = try file.read(upToCount: tableBytesMax) ?? Data()
-        } catch {
-            if Container.isOnVolume(resolved(path)) { return }
+        if access(tableFile, F_OK) == 0, readTable() == nil, !Container.isOnVolume(resolved(path)) {
             throw .unknown(path: path)
         }
-        let missing: String? = missingMount(
-            for: path, table: String(decoding: table, as: UTF8.self),
-            mounts: FileSystem.mountTable(), resolving: resolved)
-        if let missing { throw .listed(path: path, mountPoint: missing) }
     }
 
-    /// The first mount point of `table` whose disk should hold `path`, but does not.
+    /// The mount point of `/etc/fstab` whose disk should hold `path`, but does not.
+    package static func missingMount(for path: String) -> String? {
+        readTable().flatMap {
+            missingMount(for: path, table: $0, mounts: FileSystem.mountTable(), resolving: resolved)
+        }
+    }
+
+    private static func readTable() -> String? {
+        do {
+            let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: tableFile))
+            return String(
+                decoding: try file.read(upToCount: tableBytesMax) ?? Data(), as: UTF8.self)
+        } catch {
+            return nil
+        }
+    }
+
+    /// A line in the mount table is no proof of a disk, because systemd adds one for each directory
+    /// of `ReadWritePaths=`. So this asks whether the path is where it would be without the disk.
     ///
     /// - Parameters:
     ///   - table: In the format of fstab(5).
@@ -61,32 +73,34 @@ package enum UnmountedDisk: Error, Equatable, CustomStringConvertible {
     static func missingMount(
         for path: String, table: String, mounts: String, resolving resolve: (String) -> String
     ) -> String? {
+        func mount(at path: String) -> FileSystem {
+            FileSystem(realPath: path, device: 0, mountTable: mounts)
+        }
         // The device and the directory on it that hold `path`, by the mount at or above `base`.
         func place(of path: [Substring], by base: [Substring]) -> [Substring] {
-            let mount = FileSystem(realPath: joined(base), device: 0, mountTable: mounts)
-            return mount.origin.split(separator: "/")
-                + path.dropFirst(mount.mountPoint.split(separator: "/").count)
+            let found: FileSystem = mount(at: joined(base))
+            return found.origin.split(separator: "/")
+                + path.dropFirst(found.mountPoint.split(separator: "/").count)
         }
-        // Whether `point` shows the directory that `source` is while `disk` is not mounted. A line
-        // in the mount table is no proof: systemd adds one for each of `ReadWritePaths=`.
-        func shows(_ point: [Substring], _ source: [Substring], beneath disk: Entry) -> Bool {
-            source.starts(with: disk.point) && disk.bindSource != disk.point
-                && place(of: point, by: point) == place(of: source, by: disk.point.dropLast())
-        }
-        let entries: [Entry] = parse(table, resolving: resolve)
-        // The path may also pass through a disk on which it would be a link to another one.
-        let paths: [[Substring]] = [path, resolve(path)].map { $0.split(separator: "/") }
-        for entry in entries where paths.contains(where: { $0.starts(with: entry.point) }) {
-            if shows(entry.point, entry.point, beneath: entry) { return joined(entry.point) }
-            guard let source = entry.bindSource else { continue }
-            if let disk = entries.first(where: { shows(entry.point, source, beneath: $0) }) {
-                return joined(disk.point)
+        // A mount point is no link, and looking at that of a hung share would block.
+        let entries: [Entry] = parse(table) { mount(at: $0).mountPoint == $0 ? $0 : resolve($0) }
+        var intended: [Substring] = resolve(path).split(separator: "/")
+        let actual: [Substring] = place(of: intended, by: intended)
+        for _ in 0..<linksMax {
+            let above: [Entry] = entries.filter { intended.starts(with: $0.point) }
+            for entry in above where actual == place(of: intended, by: entry.point.dropLast()) {
+                return joined(entry.point)
             }
+            // A bind mount that was made before its source's disk shows the directory beneath it.
+            guard let nearest = above.max(by: { $0.point.count < $1.point.count }),
+                let source = nearest.bindSource
+            else { break }
+            intended = source + intended.dropFirst(nearest.point.count)
         }
         return nil
     }
 
-    /// Leaves out the root and swap space.
+    /// Leaves out the root, swap space, and directories that are bound onto themselves.
     private static func parse(_ table: String, resolving resolve: (String) -> String) -> [Entry] {
         func components(_ field: Substring) -> [Substring] {
             resolve(FileSystem.unescaped(field)).split(separator: "/")
@@ -100,7 +114,7 @@ package enum UnmountedDisk: Error, Equatable, CustomStringConvertible {
             let isBind: Bool = options.contains("bind") || options.contains("rbind")
             let entry = Entry(
                 point: components(fields[1]), bindSource: isBind ? components(fields[0]) : nil)
-            return entry.point.isEmpty ? nil : entry
+            return entry.point.isEmpty || entry.point == entry.bindSource ? nil : entry
         }
     }
 
