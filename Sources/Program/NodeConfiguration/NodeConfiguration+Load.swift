@@ -42,7 +42,7 @@ extension NodeConfiguration {
         reader.read([.node.joinToken])
         let bootstrapExpect = reader.validValue(.node.bootstrapExpect) ?? 1
         let formation = readFormation(&reader) ?? .auto
-        let rootKey = readRootKey(&reader)
+        let rootKey = readRootKey(&reader, isUsed: role == .gateway)
         let keys = reader.encryptionKeys()
         let vault = reader.vault(isUsed: role == .gateway)
         reader.read([
@@ -174,7 +174,9 @@ extension NodeConfiguration {
         return nil
     }
 
-    private static func readRootKey(_ reader: inout SettingReader) -> RootKey? {
+    /// - Parameter isUsed: If not, the secret key may come alone: systemd gives all nodes of a
+    ///   machine the same credentials.
+    private static func readRootKey(_ reader: inout SettingReader, isUsed: Bool) -> RootKey? {
         let accessKey = reader.text(.keys.rootAccessKey)
         let secretKey = reader.text(.keys.rootSecretKey)
         // MinIO also takes an e-mail address or Base64, and a passphrase.
@@ -216,7 +218,7 @@ extension NodeConfiguration {
                 .keys.rootSecretKey, "is not set, but ROOT_ACCESS_KEY is",
                 "set ROOT_SECRET_KEY or ROOT_SECRET_KEY_FILE too")
         }
-        if accessKey == nil, secretKey != nil {
+        if isUsed, accessKey == nil, secretKey != nil {
             reader.reportMissing(
                 .keys.rootAccessKey, "is not set, but ROOT_SECRET_KEY is",
                 "set ROOT_ACCESS_KEY or ROOT_ACCESS_KEY_FILE too")
