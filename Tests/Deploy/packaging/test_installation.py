@@ -257,6 +257,18 @@ class Installation(unittest.TestCase):
         self.assertIn("kept the keys", self.machine.run("dpkg --purge dstnode"))
         self.machine.run("test -e /etc/dstnode/cluster-secret")
 
+    def test_purged_with_a_link_to_a_missing_disk(self):
+        """and of one that the data directory is a link to"""
+        self.configure(DATA_PATH="/opt/link")
+        self.machine.run("ln -s /mnt/big/data /opt/link")
+        self.assertIn("kept the keys", self.machine.run("dpkg --purge dstnode"))
+        self.machine.run("test -e /etc/dstnode/cluster-secret")
+
+    def test_purged_on_a_blank_disk(self):
+        """purge leaves an empty mount point"""
+        self.configure()
+        self.machine.run("mkdir -p /var/lib/dstorage; mount -t tmpfs disk /var/lib/dstorage; dpkg --purge dstnode")
+
     def test_upgraded_on_own_disk(self):
         """an upgrade restarts an instance whose mount unit has an escaped name"""
         self.machine.run(
@@ -275,12 +287,25 @@ class Installation(unittest.TestCase):
         other = self.machine.show("dstnode@disk2", "MainPID")
         self.cluster.edit(self.machine, {"CAPACITY_GB": "lots"})
         for command in ("dpkg --install dstnode_*.deb", "dpkg --configure dstnode"):
-            self.assertIn("Once dstnode.service runs again", self.machine.run(f"! {command}"))
+            self.assertIn("no further node is restarted. Start dstnode.service", self.machine.run(f"! {command}"))
             self.assertEqual(self.machine.show("dstnode@disk2", "MainPID"), other)
         self.configure()
         self.machine.run("dpkg --configure dstnode")
         self.assertEqual(self.state(), "active")
         self.assertNotIn(self.machine.show("dstnode@disk2", "MainPID"), (other, {"MainPID": "0"}))
+
+    def test_failed_instance_that_is_not_enabled(self):
+        """dpkg's helper skips such a unit, which must not count as a start; the message's way out works"""
+        self.configure()
+        self.machine.run(block("instance").replace("enable --now", "start"))
+        self.machine.run("echo LOG_LEVEL=wrong >>/etc/dstnode/disk2.env; ! dpkg --install dstnode_*.deb")
+        self.assertIn("deleting /run/dstnode-stopped-by-upgrade", self.machine.run("! dpkg --configure dstnode"))
+        self.machine.run("rm /run/dstnode-stopped-by-upgrade; dpkg --configure dstnode")
+
+    def test_instance_beside_a_gateway(self):
+        """a storage node gets the machine's root secret key too, and ignores it"""
+        self.configure()
+        self.machine.run("install -m 0600 root-secret-key /etc/dstnode/\n" + block("instance"))
 
     def test_upgraded_beside_a_failed_node(self):
         """a node that was down before keeps neither the upgrade nor the other nodes back"""
