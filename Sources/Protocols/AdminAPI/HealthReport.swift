@@ -60,7 +60,8 @@ package struct HealthReport: Codable, Sendable, Equatable {
             // Neither a stopped gateway nor a drained node holds any data.
             let isStoppedGateway = node.role == "gateway" && node.state == "stopped"
             let isDrained = node.membership == "draining" && node.partitions == 0
-            if node.state != "up", !isStoppedGateway, !isDrained {
+            let hasDeparted = node.state != "up" && (isStoppedGateway || isDrained)
+            if node.state != "up", !hasDeparted {
                 add("\(node.label) is \(node.state)", remedy: remedy(forAbsent: node))
             }
             for problem in node.problems {
@@ -71,6 +72,8 @@ package struct HealthReport: Codable, Sendable, Equatable {
                     }
                     continue
                 }
+                // Its last heartbeat is outdated, such as the notice of its termination.
+                if hasDeparted { continue }
                 if node.concernsAnotherDisk(problem) {
                     let remedy = "Mount or replace the disk: see docs/operate/disks.md."
                     problems.append(Problem(text: problem, remedy: remedy, node: node.machine))

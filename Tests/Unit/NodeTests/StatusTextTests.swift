@@ -171,6 +171,16 @@ import Testing
         #expect(StatusText.text(of: report).contains("stopped"))
     }
 
+    @Test func `the last report of a drained node ends with its process`() {
+        var report = report
+        report.nodes[0].membership = "draining"
+        report.nodes[0].partitions = 0
+        report.nodes[0].problems = ["its instance is terminating"]
+        #expect(StatusText.problems(of: report) == ["s1: its instance is terminating"])
+        report.nodes[0].state = "stopped"
+        #expect(StatusText.problems(of: report).isEmpty)
+    }
+
     @Test func `a node that has left is not a problem`() {
         var report = report
         report.nodes[0].state = "down"
