@@ -50,7 +50,16 @@ class InstanceGroup(GuestCase):
         # Each bucket again, now that the machines that first stored it are gone.
         for writers in self.loads:
             verify(self, self.client, writers)
-        done = self.client.dstnode("fsck")
+        self.check_copies()
+
+    def check_copies(self):
+        """Exit code 1 means that the check could not run, as when its load starves an emulated leader."""
+        for _ in range(3):
+            done = self.client.dstnode("fsck")
+            self.report(f"fsck exits with code {done.returncode}")
+            if done.returncode != 1:
+                break
+            self.client.wait_healthy()
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def form_cluster(self):
