@@ -22,6 +22,7 @@ compose*' up '*) echo "cpus=${NODE_CPUS-} restart=${RESTART_POLICY-}" ;;
 inspect*compose.service*) echo gateway-1 ;;
 inspect*tls-directory*) echo "${TLS_DIRECTORY:-./secrets/tls}" ;;
 inspect*.Config.Env*) echo "TLS_CA_FILE=${TLS_CA_FILE-/etc/dstorage/tls/ca.pem}" ;;
+exec*load-balancer:8405) exit "${BALANCER_CODE:-0}" ;;
 ps*) echo 0123abcd ;;
 port*) echo 127.0.0.1:9000 ;;
 'exec 0123abcd cat '*) echo "content of $4" ;;
@@ -110,6 +111,11 @@ class Scripts(unittest.TestCase):
             ({"info": podman(remote=False)}, "/no/podman.sock is missing"),
         ):
             self.assertIn(message, self.script("up", check=False, **options))
+
+    def test_up_waits_for_the_load_balancer(self):
+        """its address is the endpoint that the script prints"""
+        self.assertIn("https://127.0.0.1", self.script("up", "load-balancer"))
+        self.assertIn("not ready after", self.script("up", "load-balancer", check=False, BALANCER_CODE="1"))
 
     def test_mounted_files_are_labelled_under_selinux(self):
         self.install("selinuxenabled", "#!/bin/sh\n")
