@@ -2,8 +2,8 @@ import Core
 import Foundation
 import NodeConfiguration
 
-/// The data directory holds no node, and may belong on a disk of `/etc/fstab` that is not mounted. A
-/// node would start there as a new node, and the disk would later hide what it stored.
+/// The data directory holds no node, and may belong on a disk of `/etc/fstab` that is not mounted.
+/// A node would start there as a new node, and the disk would later hide what it stored.
 package enum UnmountedDisk: Error, Equatable, CustomStringConvertible {
     case listed(path: String, mountPoint: String)
     /// The directory is on the system disk, and `/etc/fstab` cannot be read.
