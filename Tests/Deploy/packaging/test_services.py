@@ -243,7 +243,7 @@ class Services(ClusterCase):
         """a storage node goes on with a join token in place of the cluster's secret"""
         export = block("use").split("dstnode status")[0]
         self.assertIn("valid", self.cluster.client(export + block("token")))
-        self.cluster.put("before-the-token")
+        key = self.stored()
         machine = self.machine("s1")
         shutil.copy(self.cluster.keys / "join-token", machine.root / "etc/dstnode/join-token")
         machine.run(
@@ -252,7 +252,7 @@ class Services(ClusterCase):
         )
         machine.wait_ready()
         self.assertTrue((machine.root / "var/lib/dstorage/certificate.json").exists())
-        self.cluster.check("before-the-token")
+        self.cluster.check(key)
 
     def test_instance(self):
         """a second node runs on a machine as an instance, and an upgrade restarts it too"""
