@@ -13,4 +13,6 @@ package enum FeatureVersion {
     package static let integrity = 5
     /// Release 0.5.0: the identity of backup targets, and the order and read-back of backups.
     package static let upkeep = 6
+    /// Release 0.5.0: the history of removed versions.
+    package static let undo = 6
 }

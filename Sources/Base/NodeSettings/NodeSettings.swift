@@ -16,6 +16,9 @@ package struct NodeSettings: Sendable, Equatable {
     /// Only what differs from its default.
     private var entries: [Setting: Entry] = [:]
 
+    /// `GARBAGE_GRACE` was given, if only with its default value.
+    package var isGraceGiven: Bool = false
+
     /// The defaults.
     package init() {}
 
@@ -32,6 +35,13 @@ package struct NodeSettings: Sendable, Equatable {
 
     package func milliseconds(_ setting: TypedSetting<Duration>) -> Int64 {
         Int64(self[setting].wholeMilliseconds)
+    }
+
+    /// The undo window that a new cluster begins with. An operator who sets `GARBAGE_GRACE` expects
+    /// deleted data to be gone after it.
+    package var newClusterUndoMilliseconds: Int64 {
+        let hasGrace: Bool = isGraceGiven || entries[Setting.data.garbageGrace] != nil
+        return milliseconds(.data.undoWindow) ?? (hasGrace ? 0 : UndoWindow.defaultMilliseconds)
     }
 
     /// - Returns: `nil` for `off`.

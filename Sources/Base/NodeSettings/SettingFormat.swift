@@ -87,6 +87,14 @@ extension SettingFormat<Duration> {
     }
 }
 
+extension SettingFormat<Duration> {
+    /// Zero for `off`.
+    static let undoWindow = Self { text, _ in
+        UndoWindow.parse(text).map { .valid(.milliseconds($0)) }
+            ?? .invalid("'\(text)' is not an undo window", "use \(UndoWindow.rule)")
+    }
+}
+
 extension SettingFormat<Duration?> {
     /// From a second to a year; `nil` for `off`.
     static func intervalOrOff(zeroIsOff: Bool = false) -> Self {

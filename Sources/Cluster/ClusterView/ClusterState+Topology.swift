@@ -46,7 +46,8 @@ extension ClusterState {
             active.contains(widest)
             ? "convert to a narrower profile with `dstnode erasure set`"
             : "wait until its chunks are converted and deleted (`dstnode erasure status`, "
-                + "GARBAGE_GRACE, backup pins)"
+                + "GARBAGE_GRACE, backup pins; removed objects keep theirs for the whole undo "
+                + "window, or until `dstnode undo purge`)"
         return "there are \(others) storage nodes for the \(widest.width) fragments of \(widest): "
             + "add \(widest.width - others) first, or \(remedy)"
     }

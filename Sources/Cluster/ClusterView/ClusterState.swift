@@ -47,6 +47,9 @@ package struct ClusterState: PartitionMap, Sendable {
         /// Whether these values come from a heartbeat, to this leader or an earlier one.
         package let isReported: Bool
         package let sizeMix: SizeMix
+        package var pressure: ProtoSpacePressure = .none
+        /// Of a coordinator: the undo history has chunks to give up for space.
+        package var canEvictChunks: Bool = false
 
         /// `state` alone is also `up` for a node whose first heartbeat a new leader still awaits.
         package var isConfirmedUp: Bool { state == .up && isReported }
@@ -118,6 +121,11 @@ package struct ClusterState: PartitionMap, Sendable {
     package private(set) var blocksPublicAccess = false
     /// DEFAULT_OBJECT_OWNERSHIP; empty for none.
     package private(set) var defaultObjectOwnership = ""
+    /// `UNDO_WINDOW`; 0: off.
+    package private(set) var undoWindowMilliseconds: Int64 = 0
+    /// The coordinators' `UNDO_WINDOW` setting that was applied last. An operator's command changes
+    /// the window and leaves this.
+    package private(set) var configuredUndoWindowMilliseconds: Int64?
     /// The last restore of a whole backup into this cluster.
     package private(set) var restore: ProtoClusterRestore?
     /// Sorted by their start.
@@ -220,6 +228,10 @@ package struct ClusterState: PartitionMap, Sendable {
             wasRepairDelayChanged = changes.settings.configuredRepairDelayMs != 0
             blocksPublicAccess = changes.settings.blocksPublicAccess
             defaultObjectOwnership = changes.settings.defaultObjectOwnership
+            undoWindowMilliseconds = changes.settings.undoWindowMs
+            configuredUndoWindowMilliseconds =
+                changes.settings.hasConfiguredUndoWindowMs
+                ? changes.settings.configuredUndoWindowMs : nil
             restore = changes.settings.hasRestore ? changes.settings.restore : nil
         }
         if !changes.cluster.isEmpty { cluster = ClusterID(bytes: changes.cluster) }
@@ -314,7 +326,8 @@ extension ClusterState.Liveness {
             isBelowReserve: entry.isBelowReserve, isLowOnSpace: entry.isLowOnSpace,
             isReported: true,
             sizeMix: SizeMix(
-                replicatedPercent: entry.replicatedPercent, paddingPercent: entry.paddingPercent))
+                replicatedPercent: entry.replicatedPercent, paddingPercent: entry.paddingPercent),
+            pressure: entry.pressure, canEvictChunks: entry.canEvictChunks)
     }
 
     fileprivate init(unreported entry: ProtoNodeLiveness, _ before: Self?) {

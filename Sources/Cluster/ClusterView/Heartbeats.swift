@@ -33,6 +33,11 @@ package final class Heartbeats: Sendable {
         package var missingKeyRing: ProtoWrappedKeyRing?
         /// Of a coordinator: its REPAIR_DELAY setting.
         package var repairDelayMilliseconds: Int64 = 0
+        /// Of a coordinator: its UNDO_WINDOW setting, how urgently its disk needs the history's
+        /// space, and whether the history has chunks to give up.
+        package var undoWindowMilliseconds: Int64?
+        package var pressure: ProtoSpacePressure = .none
+        package var canEvictChunks: Bool = false
         /// Of a storage node: the free space of its file system, whatever its capacity.
         package var fileSystemFreeBytes: UInt64?
         package var sizeMix = SizeMix()
@@ -168,6 +173,8 @@ package final class Heartbeats: Sendable {
             $0.encryptionKeys = report.encryptionKeys
             if let ring = report.missingKeyRing { $0.missingKeyRing = ring }
             $0.repairDelayMs = report.repairDelayMilliseconds
+            if let window = report.undoWindowMilliseconds { $0.undoWindowMs = window }
+            ($0.pressure, $0.canEvictChunks) = (report.pressure, report.canEvictChunks)
             $0.timeMs = follower.clocks.wall.milliseconds
             $0.wantsDrain = wantsDrain.load(ordering: .relaxed)
             $0.epoch = follower.state.epoch.rawValue

@@ -58,6 +58,15 @@ package enum CatalogueLimits {
     static let walkBytesPerResponseMax = 256 << 10
     /// Versions of a key that are searched for the completed upload that a repair concerns.
     static let versionsPerRepairMax = 100
+    /// Rows of the undo history that one command drops.
+    package static var historyRowsPerCommandMax: Int { ProcessOverrides.limit(1_000, tight: 2) }
+    /// Keys or rows in one page of an undo's plan or listing. A plan ends with the step that
+    /// reaches the size, so its steps fit one command.
+    static var undoKeysPerPageMax: Int { ProcessOverrides.limit(1_000, tight: 2) }
+    static let undoBytesPerPageMax: Int = 512 << 10
+    /// With more delete markers above it, a version is restored by a copy.
+    static let markersPerUndoStepMax: Int = 16
+    static let undoRunsListedMax: Int = 10
     /// With the longest keys, they fill about a quarter of the largest command.
     package static let findingsPerCommandMax = 250
     /// Beyond these, a census counts what it finds, and a later one records it.

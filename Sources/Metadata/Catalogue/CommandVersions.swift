@@ -16,6 +16,7 @@ enum CommandVersions {
         case .putTarget, .deleteTarget, .acquireTarget, .renewTarget:
             FeatureVersion.interoperability
         case .changeRestore: FeatureVersion.interoperability
+        case .setUndoWindow: FeatureVersion.undo
         case .changeBackup(let change) where change.change == .pruneFailure(change.pruneFailure):
             FeatureVersion.integrity
         case .changeBackup(let change) where change.change == .readBack(change.readBack):
@@ -49,6 +50,7 @@ enum CommandVersions {
         case .beginImport, .endImport, .importVersion, .storeReplica:
             FeatureVersion.interoperability
         case .adoptVersions, .saveCensus: FeatureVersion.integrity
+        case .changeHistory, .applyUndo, .commitCopy: FeatureVersion.undo
         }
     }
 }

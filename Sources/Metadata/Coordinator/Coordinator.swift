@@ -355,6 +355,8 @@ package final class Coordinator: Service {
         var report = Heartbeats.Report(
             problems: dependencies.problems() + services.comparison.problems)
         report.repairDelayMilliseconds = configuration.policy.settings.repairDelayMilliseconds
+        report.undoWindowMilliseconds = configuration.settings.milliseconds(.data.undoWindow)
+        (report.pressure, report.canEvictChunks) = services.history.state.withLock { $0 }
         if let note = InitialErasurePlan.note(on: configuration.erasureCoding, follower.state) {
             report.notes.append(note)
         }
@@ -428,6 +430,8 @@ package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     func store(of range: RangeID) -> (any CatalogueStore)?
     /// The free space on this node's disk, or `nil` if it is unknown.
     var diskSpace: HostDiskSpace.Reading? { get }
+    /// How urgently this node's disk needs the space that the undo history takes.
+    func spacePressure() async throws -> ProtoSpacePressure
     /// The size in bytes of the largest replica, and of all temporary snapshot files.
     func fileSizes() async throws -> (largestRange: Int, snapshots: Int)
     /// Records which coordinators have too little space for more objects, with their free bytes.

@@ -86,6 +86,9 @@ struct CoordinatorJobs: Sendable {
                 pool: dependencies.pool, clocks: dependencies.clocks,
                 logger: dependencies.logger,
                 graceMilliseconds: configuration.settings.milliseconds(.data.garbageGrace)),
+            history: HistoryWorker(
+                context, report: services.history,
+                graceMilliseconds: configuration.settings.milliseconds(.data.garbageGrace)),
             repairs: RepairWorker(
                 consensus: consensus, mirror: mirror, backlog: backlog, pool: dependencies.pool,
                 clocks: dependencies.clocks, logger: dependencies.logger,

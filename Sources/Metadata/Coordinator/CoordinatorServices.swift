@@ -27,6 +27,7 @@ struct CoordinatorServices: Sendable {
     let watch: WatchService
     private let status: StatusService
     /// Tells storage nodes which of their chunks are unreferenced and may be deleted.
+    let history = HistoryWorker.Report()
     private let sweep: SweepService
 
     /// - Parameters:
@@ -50,6 +51,7 @@ struct CoordinatorServices: Sendable {
             consensus: consensus, mirror: mirror, nodes: nodeController, client: context.client,
             newest: configuration.supportedVersions.newest,
             waitMilliseconds: configuration.settings.milliseconds(.data.upgradeFinalizeAfter),
+            newClusterUndoMilliseconds: configuration.settings.newClusterUndoMilliseconds,
             clocks: clocks,
             logger: logger)
         rollback = RollbackDetector(

@@ -48,7 +48,7 @@ extension NodeConfiguration {
         reader.read([
             .s3.region, .s3.gatewayMemory, .data.metadataRanges, .data.repairDelay,
             .data.garbageGrace, .data.sweepAge, .data.staleUploadsExpiry, .data.lifecycleDay,
-            .data.lifecycleRate, .data.upgradeFinalizeAfter,
+            .data.lifecycleRate, .data.upgradeFinalizeAfter, .data.undoWindow,
         ])
         let backup = readBackup(&reader, role, sources)
         reader.read([.data.scrubInterval, .data.fsckInterval, .data.repairRate, .data.scrubRate])

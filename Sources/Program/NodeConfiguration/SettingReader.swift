@@ -64,6 +64,9 @@ struct SettingReader {
         visited.insert(setting)
         guard let value = parse(setting, as: setting.format) else { return nil }
         settings[setting] = value
+        if setting == Setting.data.garbageGrace, values[setting]?.origin ?? .standard != .standard {
+            settings.isGraceGiven = true
+        }
         return value
     }
 

@@ -34,6 +34,11 @@ package struct DataDeclarations: Sendable {
     package let garbageGrace = TypedSetting<Duration>(
         "GARBAGE_GRACE", .duration(from: .seconds(1), to: .days(7)), default: "10m",
         "How long the chunks of deleted objects are kept.")
+    package let undoWindow = TypedSetting<Duration?>(
+        "UNDO_WINDOW", .undoWindow, roles: [.coordinator],
+        "How long deleted and overwritten objects can be brought back with dstnode undo, up to "
+            + "365d, or off. A new value applies once all live coordinators have it. Default: 3d "
+            + "in a new cluster that does not set GARBAGE_GRACE, otherwise off.")
     package let sweepAge = TypedSetting<Duration>(
         "SWEEP_AGE", .duration(from: .seconds(1), to: .days(365)), default: "24h",
         "How long unreferenced chunks are kept. An upload of an object or a part that takes "

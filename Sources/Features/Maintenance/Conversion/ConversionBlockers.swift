@@ -6,7 +6,8 @@ import Placement
 /// Why conversion must wait. Pure.
 struct ConversionBlockers {
     private static let spaceAdvice: String =
-        "replaced chunks are deleted after GARBAGE_GRACE, unless a backup pins them"
+        "replaced chunks are deleted after GARBAGE_GRACE, unless a backup pins them; "
+        + "`dstnode undo purge` frees what the undo history holds"
 
     let state: ClusterState
 

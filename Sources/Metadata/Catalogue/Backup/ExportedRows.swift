@@ -105,6 +105,8 @@ package final class ExportedRows {
         let table = VersionTable(connection: connection)
         head = try decode(ProtoObjectHead.self, stored.head)
         head.modifiedMs = stored.modifiedMs
+        // Both refer to the undo history, which a complete backup leaves out.
+        (head.committedUs, head.content) = (0, 0)
         var version = ProtoRestoredVersion()
         (version.head, version.tags) = (head, try table.tags(of: stored))
         (version.position, version.noncurrentMs) = (stored.position, stored.noncurrentMs)

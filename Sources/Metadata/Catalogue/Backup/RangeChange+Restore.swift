@@ -70,6 +70,7 @@ extension RangeChange {
         if state.settings.hasObjectsMax { usage.objectsMax = state.settings.objectsMax }
         try usageTable?.save(usage)
         state.phase = .finished
+        try restartHistory(of: bucket)
     }
 
     /// - Returns: The refusal of a row, here and below. Nothing of that row is written.

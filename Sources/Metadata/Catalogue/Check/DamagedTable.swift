@@ -9,7 +9,7 @@ struct DamagedTable {
     let connection: SQLiteConnection
 
     private static func slot(_ address: ProtoBodyAddress) -> Int64 {
-        address.upload.isEmpty ? 0 : Int64(address.part)
+        address.upload.isEmpty ? address.removed : Int64(address.part)
     }
 
     private func statement(
@@ -96,6 +96,15 @@ extension ProtoBodyAddress {
         self.part = part
     }
 
+    private func storedVersion(in table: VersionTable) throws(SQLiteError) -> StoredVersion? {
+        guard removed != 0 else { return try table.find(bucket, key, version: version) }
+        guard try Registers.read(.hasHistory, on: table.connection) != 0,
+            let row = try HistoryTables(connection: table.connection).row(removed, of: bucket),
+            row.holdsObject
+        else { return nil }
+        return row.version
+    }
+
     /// Checks that the stored body still contains `witness`, a chunk's id or an inline body's
     /// nonce. A search of the raw bytes is enough, because the value is too long to match by
     /// chance.
@@ -108,7 +117,7 @@ extension ProtoBodyAddress {
         var upload = self.upload
         if upload.isEmpty {
             let table = VersionTable(connection: connection)
-            guard let found = try table.find(bucket, key, version: version) else { return nil }
+            guard let found = try storedVersion(in: table) else { return nil }
             guard found.kind == .multipart else {
                 return try table.serializedBody(of: found).firstRange(of: witness) == nil ? nil : 0
             }

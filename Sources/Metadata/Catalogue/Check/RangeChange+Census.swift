@@ -46,6 +46,10 @@ extension RangeChange {
                 continue
             }
             finding.address.part = part
+            if finding.damage == .tombstone, try discardExpired(finding.address) {
+                result.outdated.append(UInt32(position))
+                continue
+            }
             if finding.clears != .none, let old = try damaged.find(finding.address),
                 old.damage == finding.clears, old.witness == finding.witness
             {
@@ -61,6 +65,24 @@ extension RangeChange {
             }
         }
         return RangeResult(findings: result)
+    }
+
+    /// A catalogue from a backup can have removed versions that have expired since, and whose
+    /// chunks were rightly deleted. That is no damage.
+    ///
+    /// - Returns: `false` unless the address is in the undo history.
+    private func discardExpired(_ address: ProtoBodyAddress) throws(SQLiteError) -> Bool {
+        guard address.removed != 0, let row = try histories.row(address.removed, of: address.bucket)
+        else { return false }
+        var drop = HistoryDrop(self, try histories.history(withID: address.bucket))
+        try drop.discardBody(of: row)
+        try drop.finish()
+        return true
+    }
+
+    func isUnreadable(_ address: @autoclosure () -> ProtoBodyAddress) throws(SQLiteError) -> Bool {
+        guard hasDamage else { return false }
+        return try damaged.find(address())?.damage.isUnreadable == true
     }
 
     /// - Returns: `false` if the table is full.

@@ -80,6 +80,7 @@ extension RangeReader {
         guard try row.step(), !row.isNull(0) else { return false }
         var address = try decode(ProtoBodyAddress.self, row.bytes(0))
         if try address.part(containing: repair.chunk, on: connection) != nil { return false }
+        if try address.hasMoved(repair.chunk, on: connection) { return false }
         if address.upload.isEmpty { return true }
         // The upload may have been completed, as any version of its key.
         let table = VersionTable(connection: connection)

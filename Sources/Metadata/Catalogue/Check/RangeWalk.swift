@@ -34,8 +34,11 @@ struct RangeWalk {
     ) throws(SQLiteError) -> ProtoWalkPage {
         var walk = try RangeWalk(query, connection)
         if !walk.isPastUploads, !query.scope.skipsUploads { try walk.uploads() }
-        if !walk.page.hasNext, !query.scope.skipsVersions {
+        if !walk.page.hasNext, !query.scope.skipsVersions, !query.from.isPastObjects {
             try connection.readingAhead { () throws(SQLiteError) in try walk.objects() }
+        }
+        if !walk.page.hasNext, query.withRemoved, try HistoryState(on: connection).exists {
+            try connection.readingAhead { () throws(SQLiteError) in try walk.removedVersions() }
         }
         return walk.page
     }
@@ -80,7 +83,7 @@ struct RangeWalk {
     private mutating func stop(at address: ProtoBodyAddress, chunk: Int) {
         var next = ProtoWalkCursor()
         (next.isPastUploads, next.address, next.chunk) = (isPastUploads, address, UInt32(chunk))
-        next.versionOrder = order
+        (next.versionOrder, next.isPastObjects) = (order, address.removed != 0)
         page.next = next
     }
 
@@ -110,6 +113,7 @@ struct RangeWalk {
         let isSame =
             from.bucket == address.bucket && from.key == address.key
             && from.upload == address.upload && from.version == address.version
+            && from.removed == address.removed
         return isSame ? (from.part, Int(query.from.chunk)) : (0, 0)
     }
 
@@ -163,6 +167,22 @@ struct RangeWalk {
             } else if !version.isMarker {
                 try bodies(of: version, at: address)
             }
+            rowsLeft -= 1
+        }
+    }
+
+    /// These come last, so that a version that is removed during the walk is not missed.
+    private mutating func removedVersions() throws(SQLiteError) {
+        let from = query.from.isPastObjects ? query.from.address : ProtoBodyAddress()
+        let rows = try connection.statement(
+            "SELECT * FROM removed WHERE (history, number) >= (?1, ?2) ORDER BY history, number")
+        rows.bind(1, RangeSchema.column(from.bucket)).bind(2, from.removed)
+        defer { rows.reset() }
+        while !page.hasNext, try rows.step() {
+            let removed = try RemovedVersion(row: rows)
+            let address = removed.address(in: .with { $0.id = removed.version.bucket })
+            if isFull { return stop(at: address, chunk: 0) }
+            if removed.holdsObject { try bodies(of: removed.version, at: address) }
             rowsLeft -= 1
         }
     }
@@ -222,7 +242,7 @@ struct RangeWalk {
         of version: StoredVersion, at address: ProtoBodyAddress
     ) throws(SQLiteError) {
         let start = start(of: address)
-        if start == (0, 0) { page.objectCount += 1 }
+        if start == (0, 0), address.removed == 0 { page.objectCount += 1 }
         let isInline = version.kind == .inline
         if isInline { examinedBytes += UInt64(clamping: version.size) }
         if isInline, query.skipsInline { return }

@@ -46,12 +46,13 @@ struct ReferenceCheck {
     }
 
     /// The tables that take part.
-    enum Table: String { case heads, versions, parts, bodies, named, garbage, uploads }
+    enum Table: String { case heads, versions, parts, bodies, named, garbage, uploads, removed }
 
     /// What ``add(_:of:)`` reads.
     func columns(of table: Table) -> String {
         switch table {
         case .heads, .versions: method == .sums ? Self.summedVersionColumns : Self.versionColumns
+        case .removed: columns(of: .versions) + ", state"
         case .parts: "size, kind, body"
         case .bodies: method == .sums ? "body, row" : "0, row"
         case .named: "chunk"
@@ -63,6 +64,12 @@ struct ReferenceCheck {
     mutating func add(_ row: SQLiteStatement, of table: Table) throws(SQLiteError) {
         switch table {
         case .heads, .versions: try add(version: row)
+        case .removed:
+            guard row.integer(7) == RemovedVersion.Body.held.rawValue else { break }
+            // The range's counters leave the undo history out.
+            let counted = objects
+            try add(version: row)
+            objects = counted
         case .parts: try add(body: row)
         case .bodies:
             bodyBalance &+= row.integer(1)

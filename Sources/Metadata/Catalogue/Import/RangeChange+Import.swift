@@ -44,6 +44,7 @@ extension RangeChange {
                 return RangeResult(.invalidBucketState, "another migration has the bucket")
             }
             usage.settings.migration = 0
+            if before.migration != 0 { try restartHistory(of: command.bucket) }
             if outcome == .interrupted {
                 if let past = before.interrupted { usage.settings.pastMigration = past }
             } else if outcome == .complete, before.migration != 0 {

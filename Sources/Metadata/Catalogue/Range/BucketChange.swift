@@ -17,6 +17,8 @@ struct BucketChange {
     let settings: ProtoBucketSettings
     /// ChunkIDs that ``finish()`` queues.
     var garbage: [UInt8] = []
+    /// The bucket's undo history, once this change has touched it. ``finish()`` saves it.
+    var changedHistory: ProtoHistory?
     private var isChanged = false
 
     private var connection: SQLiteConnection { range.connection }
@@ -34,6 +36,7 @@ struct BucketChange {
     func finish() throws(SQLiteError) {
         if isChanged, let usage { try range.usageTable?.save(usage) }
         try range.queueGarbage(chunks: garbage)
+        if let changedHistory { try range.histories.save(changedHistory) }
     }
 
     mutating func count(_ change: BucketUsage.Change) {
@@ -113,10 +116,11 @@ struct BucketChange {
     /// Makes the current version noncurrent, and discards `replaced`, before a new version is
     /// added. The caller then replaces or deletes the row of `heads`.
     mutating func supersede(
-        _ current: StoredVersion?, replacing replaced: LockRules.Removable?
+        _ current: StoredVersion?, replacing replaced: LockRules.Removable?,
+        as cause: ProtoRemovalCause = .overwritten
     ) throws(SQLiteError) {
         if let replaced {
-            try discard(replaced)
+            try discard(replaced, as: cause)
             if !replaced.version.isInHeads { try deleteRow(of: replaced.version) }
         }
         guard let current, current.position != replaced?.version.position else { return }
@@ -160,7 +164,7 @@ struct BucketChange {
         let checksum =
             Int64(head.checksum.algorithm.rawValue) << 1 | (head.checksum.isComposite ? 1 : 0)
         insert.bind(3, Int64(head.size)).bind(4, head.modifiedMs).bind(5, head.etag)
-            .bind(6, checksum).bind(7, kind.rawValue).bind(9, stored)
+            .bind(6, checksum).bind(7, kind.rawValue).bind(9, dated(stored))
         if isShort {
             insert.bindNull(8).bind(10, bytes)
         } else {
@@ -185,7 +189,7 @@ struct BucketChange {
         if !owner.isEmpty { head.access.owner = owner }
         assignVersionID(&head)
         try log(kind, key: key, head: &head, tags: ProtoTagSet())
-        try supersede(current, replacing: replaced)
+        try supersede(current, replacing: replaced, as: kind == .expireMarker ? .expired : .deleted)
         if let current, current.isInHeads { try deleteRow(of: current) }
         let position = StoredVersion.position(sequence: UInt64(usage?.lastSequence ?? 0))
         try insertMarkerRow(head, key: key, position: position)
@@ -203,7 +207,8 @@ struct BucketChange {
             ) VALUES (?1, ?2, ?3, ?4, ?8, 0, ?5, '', 0, ?6, ?7)
             """, key
         ).bind(3, position).bind(4, head.version).bind(5, head.modifiedMs)
-            .bind(6, RangeBodyKind.marker.rawValue).bind(7, encode(head)).bind(8, noncurrent).run()
+            .bind(6, RangeBodyKind.marker.rawValue).bind(7, dated(encode(head)))
+            .bind(8, noncurrent).run()
         count(.markers(1))
     }
 
@@ -252,10 +257,14 @@ struct BucketChange {
 
     // MARK: Removing
 
-    /// Removes a version permanently. If it was current, the next one becomes current.
-    mutating func remove(_ removable: LockRules.Removable) throws(SQLiteError) {
+    /// Removes a version from the bucket. If it was current, the next one becomes current.
+    ///
+    /// - Parameter cause: Without one, the version does not enter the undo history.
+    mutating func remove(
+        _ removable: LockRules.Removable, as cause: ProtoRemovalCause = .unknown
+    ) throws(SQLiteError) {
         let version = removable.version
-        try discard(removable)
+        try discard(removable, as: cause)
         try deleteRow(of: version)
         if version.isCurrent, settings.versioning != .never { try promoteNewest(version.key) }
     }
@@ -277,9 +286,16 @@ struct BucketChange {
         count(.current(next.key, size: next.size, count: 1))
     }
 
-    /// Drops all that a version owns but its row: body, tags, damage record and usage.
-    private mutating func discard(_ removable: LockRules.Removable) throws(SQLiteError) {
+    /// Drops all that a version owns but its row: body, tags, damage record and usage. The undo
+    /// history takes over the body, unless that is known to be unreadable.
+    private mutating func discard(
+        _ removable: LockRules.Removable, as cause: ProtoRemovalCause
+    ) throws(SQLiteError) {
         let old = removable.version
+        func address() -> ProtoBodyAddress {
+            ProtoBodyAddress(bucket: old.bucket, key: old.key, version: old.id)
+        }
+        let kept = try keep(old, as: cause, body: try range.isUnreadable(address()) ? .lost : .held)
         try range.imports.removeAlias(of: old)
         if old.isMarker { return count(.markers(-1)) }
         count(
@@ -288,9 +304,9 @@ struct BucketChange {
                 : .noncurrent(size: old.size, count: -1))
         writer.registers[.objectCount] -= 1
         writer.registers[.objectBytes] -= old.size
-        try range.removeDamage(
-            of: .with { ($0.bucket, $0.key, $0.version) = (old.bucket, old.key, old.id) })
+        try range.removeDamage(of: address())
         if old.state.tagCount > 0 { try setTags(ProtoTagSet(), key: old.key, id: old.id) }
+        if kept?.body == .held { return }
         if old.kind != .inline {
             switch try table.body(of: old).kind {
             case .chunked(let chunked):

@@ -80,7 +80,11 @@ extension BucketChange {
         }
         guard target.hasVersion else { return try delete(target.key, current: found, owner: owner) }
         var outcome = ProtoDeleteOutcome.with { $0.version = target.version }
-        if let found { outcome = try delete(version: found, bypassing: target.bypassesGovernance) }
+        if let found {
+            outcome = try delete(
+                version: found, bypassing: target.bypassesGovernance,
+                as: settings.versioning == .never ? .deleted : .versionDeleted)
+        }
         guard outcome.failure == .none else { return outcome }
         if found?.isImported != false {
             try recordLocalChange(target.key, overriding: .version(target.version))
@@ -103,7 +107,8 @@ extension BucketChange {
             // The source may have enabled versioning since its settings were copied.
             try recordLocalChange(key, overriding: .all)
             guard let current else { return ProtoDeleteOutcome() }
-            return try delete(version: current, bypassing: false, isExpiry: isExpiry)
+            return try delete(
+                version: current, bypassing: false, as: isExpiry ? .expired : .deleted)
         }
         let old = try replaced(under: current)
         let removable = old.flatMap { LockRules.removable($0, at: range.clocks, bypassing: false) }
@@ -118,12 +123,12 @@ extension BucketChange {
     }
 
     private mutating func delete(
-        version: StoredVersion, bypassing: Bool, isExpiry: Bool = false
+        version: StoredVersion, bypassing: Bool, as cause: ProtoRemovalCause
     ) throws(SQLiteError) -> ProtoDeleteOutcome {
         guard let removable = LockRules.removable(version, at: range.clocks, bypassing: bypassing)
         else { return ProtoDeleteOutcome(.objectLocked) }
-        try logRemoval(isExpiry ? .expire : .delete, of: version)
-        try remove(removable)
+        try logRemoval(cause == .expired ? .expire : .delete, of: version)
+        try remove(removable, as: cause)
         return .with {
             ($0.version, $0.isMarker, $0.isRemoved) = (version.id, version.isMarker, true)
             $0.removedBytes = UInt64(clamping: version.size)
@@ -140,7 +145,7 @@ extension BucketChange {
         else { return ProtoDeleteOutcome(.versionChanged) }
         if try awaitsReplication(found) { return ProtoDeleteOutcome(.versionChanged) }
         if isCurrent { return try delete(expiry.key, current: found, isExpiry: true) }
-        let outcome = try delete(version: found, bypassing: false, isExpiry: true)
+        let outcome = try delete(version: found, bypassing: false, as: .expired)
         if outcome.isRemoved, found.isImported {
             try recordLocalChange(found.key, overriding: .version(found.id))
         }

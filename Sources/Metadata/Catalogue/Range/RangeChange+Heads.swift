@@ -8,7 +8,7 @@ extension RangeChange {
     /// New headers, metadata, tags, owner and ACL, as a copy onto itself sets them.
     func replaceHead(_ command: ProtoReplaceHead) throws(SQLiteError) -> RangeResult {
         if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }
-        let change = try BucketChange(self, bucket: command.bucket)
+        var change = try BucketChange(self, bucket: command.bucket)
         // Only such buckets have locks, so this never changes a locked version.
         guard change.settings.versioning == .never else { return RangeResult(.needsNewVersion) }
         guard let old = try change.find(command.key) else { return RangeResult(.noSuchKey) }
@@ -19,6 +19,10 @@ extension RangeChange {
             if command.hasExpected, try !change.table.matches(old, command.expected) {
                 return RangeResult(.versionChanged)
             }
+            if let kept = try change.keep(old, as: .metadataReplaced, body: .moved) {
+                head.content = kept.content
+            }
+            if historyTime > 0 { head.committedUs = historyTime }
             if command.hasAccess { head.access = command.access } else { head.clearAccess() }
             if command.hasTags {
                 try change.setTags(command.tags, key: old.key, id: old.id)
@@ -29,6 +33,7 @@ extension RangeChange {
         head.userMetadata = command.userMetadata
         head.modifiedMs = command.modifiedMs == 0 ? time : command.modifiedMs
         try change.update(old, as: .copy, head: head, modified: head.modifiedMs)
+        try change.finish()
         return .done
     }
 

@@ -24,6 +24,7 @@ extension RangeChange {
         try connection.statement(
             "INSERT INTO fences (bucket, fenced, is_confirmed) VALUES (?1, ?2, 0)"
         ).bind(1, RangeSchema.column(command.bucket)).bind(2, time).run()
+        try keepDeletedBucket(command)
         try usageTable?.remove(command.bucket)
         try closeConsumers(of: command.bucket)
         return .done

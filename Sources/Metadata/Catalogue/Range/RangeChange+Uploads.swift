@@ -66,10 +66,16 @@ extension RangeChange {
         return .done
     }
 
-    func complete(_ command: ProtoCompleteUpload) throws(SQLiteError) -> RangeResult {
+    /// - Parameter isCopy: Of a stored object, which may have small or hidden parts if it was
+    ///   imported.
+    func complete(
+        _ command: ProtoCompleteUpload, isCopy: Bool = false
+    ) throws(SQLiteError) -> RangeResult {
         if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }
+        var checked = command
+        if isCopy { checked.head.partCount = UInt32(command.parts.count) }
         let sizes: [Int64]
-        switch try check(command) {
+        switch try check(checked, partBytesMin: isCopy ? 1 : Limits.partBytesMin) {
         case .refused(let result): return result
         case .sizes(let found): sizes = found
         }

@@ -15,6 +15,16 @@ struct RangeChange {
     /// Bits of the command's id, for the ids of new versions.
     let random: UInt64
     var requester: ProtoRequester?
+    /// The command's time in the undo history; 0 in a range that has never kept one.
+    var historyTime: Int64 = 0
+    /// The command is part of a restore or a rewind, as which its removals are recorded.
+    var isUndo: Bool = false
+
+    var asUndo: Self {
+        var change: Self = self
+        change.isUndo = true
+        return change
+    }
 
     /// The proposer's clock.
     var time: Int64 { clocks.proposer }

@@ -17,6 +17,7 @@ enum RangeLimits {
                 ? kms(in: kind) : ImportLimits.foreignVersion(in: kind))
             ?? (featureVersion < FeatureVersion.integrity
                 ? RestoreLimits.replicationRow(in: kind) : nil)
+            ?? (featureVersion >= FeatureVersion.undo ? UndoLimits.additions(in: kind) : nil)
     }
 
     private static func kms(in kind: ProtoRangeCommand.OneOf_Kind) -> String? {
@@ -60,7 +61,11 @@ enum RangeLimits {
         case .garbageDone(let command): return rows(command.rows)
         case .garbagePartsDone(let command): return rows([command.row])
         case .repairDone(let command): return rows(command.rows)
-        case .raiseSweepFence, .raiseFeatureVersion, .controlConsumer: return nil
+        case .raiseSweepFence, .controlConsumer: return nil
+        case .raiseFeatureVersion(let command): return UndoLimits.window(command.undoWindowMs)
+        case .changeHistory(let command): return UndoLimits.violation(by: command)
+        case .applyUndo(let command): return UndoLimits.violation(by: command)
+        case .commitCopy(let command): return UndoLimits.violation(by: command)
         case .setVersioning, .setObjectLock, .deleteVersions, .updateVersion, .expireVersions:
             return nil
         case .restoreBucket(let command): return RestoreLimits.violation(by: command)

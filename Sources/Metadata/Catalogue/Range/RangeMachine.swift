@@ -13,7 +13,7 @@ struct RangeMachine: StoreMachine {
     let largeTables: Set<String> = [
         "heads", "bodies", "parts", "layouts", "named", "commands", "damaged", "repair_index",
         "versions", "tags", "version_aliases", "changed_keys", "overrides", "changes",
-        "consumer_documents", "replication_history", "deleted_versions",
+        "consumer_documents", "replication_history", "deleted_versions", "removed",
     ]
 
     /// Schema version 1 had no table of referenced chunks.
@@ -58,7 +58,7 @@ struct RangeMachine: StoreMachine {
         _ kind: ProtoRangeCommand.OneOf_Kind, _ envelope: ProtoRangeCommand, in writer: StoreWriter
     ) throws(SQLiteError) -> RangeResult {
         let leaderTime = min(max(0, envelope.leaderTimeMs), CatalogueLimits.timeMillisecondsMax)
-        let change = RangeChange(
+        var change = RangeChange(
             writer: writer,
             clocks: CommandClocks(
                 proposer: envelope.proposerTime(featureVersion: writer.featureVersion),
@@ -68,6 +68,7 @@ struct RangeMachine: StoreMachine {
                 UInt64(bigEndian: $0.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
             }, requester: envelope.hasRequester ? envelope.requester : nil)
         try change.purgeDroppedQueue()
+        change.historyTime = try writer.advanceHistoryClock(by: change.clocks)
         switch kind {
         case .putObject(let command): return try change.put(command)
         case .deleteObjects(let command): return try change.delete(command)
@@ -111,6 +112,9 @@ struct RangeMachine: StoreMachine {
         case .setQueueLimit(let command): return try change.setQueueLimit(command)
         case .ackChanges(let command): return try change.acknowledge(command)
         case .controlConsumer(let command): return try change.control(command)
+        case .changeHistory(let command): return try change.change(command)
+        case .applyUndo(let command): return try change.asUndo.apply(command)
+        case .commitCopy(let command): return try change.asUndo.commit(command)
         case .digestSpan(let command):
             try writer.consumers.write(to: writer.connection)
             try writer.digest(command)
@@ -175,6 +179,11 @@ struct RangeResult {
     static var done: RangeResult { RangeResult(.none) }
 
     var isDone: Bool { message.failure == .none }
+
+    /// Of the command, or else of the first of its targets that has failed.
+    var failure: ProtoCatalogueFailure {
+        message.outcomes.first { $0.failure != .none }?.failure ?? message.failure
+    }
 
     var bytes: [UInt8] {
         guard let head else { return ledgerBytes }

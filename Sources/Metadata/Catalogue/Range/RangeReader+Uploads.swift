@@ -188,7 +188,11 @@ extension RangeReader {
             chunkCount += row.chunks.count
             list.rows.append(row)
         }
-        let newest = try connection.integer("SELECT max(row) FROM garbage") ?? 0
+        // The undo history has reserved numbers for rows that it queues later.
+        let newest =
+            try Registers.read(.hasHistory, on: connection) != 0
+            ? try Registers.read(.lastRow, on: connection)
+            : try connection.integer("SELECT max(row) FROM garbage") ?? 0
         guard newest >= 0 else { throw .damage("a number is negative") }
         list.newestRow = UInt64(newest)
         list.fenceS = UInt32(clamping: try Registers.read(.sweepFence, on: connection))

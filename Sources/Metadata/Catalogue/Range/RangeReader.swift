@@ -49,6 +49,11 @@ struct RangeReader {
         case .findQueued(let query): return try queued(query)
         case .getBucketUsage(let query): return try usage(query)
         case .checkQuota(let query): return try checkQuota(query)
+        case .getHistory(let id): return try history(of: id)
+        case .listHistories(let query): return try histories(query)
+        case .getHistoryTotals: return try historyTotals()
+        case .listRemoved(let query): return try removed(query)
+        case .planUndo(let query): return try plan(query)
         }
     }
 

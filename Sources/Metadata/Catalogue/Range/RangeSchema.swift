@@ -6,8 +6,8 @@ import Core
 /// then a short description of the body; inline and long bodies have rows of their own in
 /// `bodies`.
 enum RangeSchema {
-    /// Every chunk that a row of `heads`, `parts` or `garbage` references, under
-    /// ``ReferencedChunks/key(_:)``.
+    /// Every chunk that a row of `heads`, `versions`, `parts`, `removed` or `garbage` references,
+    /// under ``ReferencedChunks/key(_:)``.
     static let referencedChunksTable = "CREATE TABLE named (chunk BLOB PRIMARY KEY) WITHOUT ROWID"
 
     static let tables = [

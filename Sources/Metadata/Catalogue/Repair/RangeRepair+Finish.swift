@@ -23,6 +23,7 @@ extension RangeRepair {
         try releaseUnclaimed()
         try resetQueues()
         try recount()
+        try finishHistory()
         try noteOtherStores()
         let unidentifiedCount: Int64 =
             recordedObjectCount - writer.registers[.objectCount] - lostCount

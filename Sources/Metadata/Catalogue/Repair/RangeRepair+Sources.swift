@@ -62,7 +62,10 @@ extension RangeRepair {
         }
     }
 
-    package func offer(_ candidate: RepairCandidate) throws {
+    package func offer(_ found: RepairCandidate) throws {
+        var candidate: RepairCandidate = found
+        candidate.name = ObjectName(
+            bucket: try currentID(of: found.name.bucket), key: found.name.key)
         let isUnclaimed: Bool = try isUnclaimed(candidate.body)
         // An equal ETag means equal content, and unclaimed chunks are those of a lost body.
         let slots: [Int] = (bodiless[candidate.name] ?? []).enumerated().filter { _, waiting in

@@ -101,9 +101,10 @@ package final class RangeRepair {
         return mayAdopt || !bodiless.isEmpty ? (loose + first).compactMap { $0 } : []
     }
 
-    /// With a row of the garbage queue lost, an unclaimed body may be that of a deleted object.
+    /// With a row of the garbage queue or the undo history lost, an unclaimed body may be that of a
+    /// deleted object.
     var mayAdopt: Bool {
-        !rescue.incomplete.contains("garbage")
+        rescue.incomplete.isDisjoint(with: ["garbage", "removed"])
             && !rescue.incomplete.isDisjoint(with: ["heads", "versions"])
     }
 
@@ -137,6 +138,7 @@ package final class RangeRepair {
         try claimParts()
         try claimObjects(of: buckets)
         try claimGarbage()
+        try claimHistory()
         try connection.execute(
             """
             INSERT OR IGNORE INTO unclaimed_bodies

@@ -22,6 +22,7 @@ struct RowRescue {
     /// Each group is created on first use.
     private static let optionalSchemas: [[String]] = [
         ConversionTables.schema, ImportTables.schema, ChangeLogTables.schema, [RestoreTable.schema],
+        HistoryTables.schema,
     ]
     private static let gapsMax: Int = 1_000
 

@@ -160,7 +160,7 @@ extension BucketChange {
                 .replicaRefused, "Object lock protects this version at the destination.")
         }
         try logRemoval(.delete, of: old, isFromPeer: true)
-        try remove(removable)
+        try remove(removable, as: .replicated)
         try recordLocalChange(old.key, overriding: .version(old.id))
         return nil
     }

@@ -89,11 +89,21 @@ struct Registers {
         case conversionLeaseOwnerHigh = 61
         case conversionLeaseOwnerLow = 62
         case conversionRenewals = 63
+        // Undo, in a range of the object index; see ``HistoryState`` and ``HistoryClock``.
+        case hasHistory = 64
+        case undoWindow = 65
+        /// The revision of the system range at which ``undoWindow`` was read.
+        case undoRevision = 66
+        case undoEnabledAt = 67
+        case historyClock = 68
+        case historyOffset = 69
+        case historyFormerOffset = 70
+        case historySteppedAt = 71
     }
 
-    private static let count = 64
+    private static let count = 128
     private var values: [Int64]
-    private var changed: UInt64 = 0
+    private var changed: UInt128 = 0
 
     init(from connection: SQLiteConnection) throws(SQLiteError) {
         values = Array(repeating: 0, count: Self.count)
@@ -108,7 +118,7 @@ struct Registers {
         get { values[name.rawValue] }
         set {
             values[name.rawValue] = newValue
-            changed |= 1 << UInt64(name.rawValue)
+            changed |= 1 << UInt128(name.rawValue)
         }
     }
 

@@ -17,6 +17,23 @@ extension SystemChange {
         return try store(cluster)
     }
 
+    func setUndoWindow(_ command: ProtoSetUndoWindow) throws(SQLiteError) -> [UInt8] {
+        guard var cluster = try cluster() else {
+            return result(.preconditionFailed, "the cluster is not initialized")
+        }
+        if command.isConfigured {
+            // A repeated report of the same setting must not undo an operator's later command.
+            if cluster.settings.hasConfiguredUndoWindowMs,
+                cluster.settings.configuredUndoWindowMs == command.windowMs
+            {
+                return result(.none)
+            }
+            cluster.settings.configuredUndoWindowMs = command.windowMs
+        }
+        cluster.settings.undoWindowMs = command.windowMs
+        return try store(cluster)
+    }
+
     func blockPublicAccess(_ isBlocked: Bool) throws(SQLiteError) -> [UInt8] {
         guard var cluster = try cluster() else {
             return result(.preconditionFailed, "the cluster is not initialized")

@@ -29,7 +29,7 @@ struct SystemChange {
         case .changePartitions(let command): return try changePartitions(command)
         case .putJoinToken(let command): return try putJoinToken(command.token)
         case .revokeJoinToken(let command): return try revokeJoinToken(command.id)
-        case .raiseFeatureVersion(let command): return try raiseFeatureVersion(to: command.version)
+        case .raiseFeatureVersion(let command): return try raiseFeatureVersion(command)
         case .changeRestore(let command): return try changeRestore(command)
         case .setHold(let command): return try setHold(command)
         case .releaseHold(let command): return try releaseHold(command)
@@ -40,6 +40,7 @@ struct SystemChange {
         case .controlConversion(let command): return controlConversion(command)
         case .requestCensus(let command): return requestCensus(isByOperator: command.isByOperator)
         case .setRepairDelay(let command): return try setRepairDelay(command)
+        case .setUndoWindow(let command): return try setUndoWindow(command)
         case .putKeyRing(let ring): return try putKeyRing(ring)
         case .setAccessKeyExpiry(let command): return try setExpiry(command)
         case .recordAccessKeyUses(let command): return try record(command.uses)
@@ -71,9 +72,15 @@ struct SystemChange {
         }
     }
 
-    private func raiseFeatureVersion(to version: UInt32) throws(SQLiteError) -> [UInt8] {
-        let needsRevision = version > writer.featureVersion && version >= FeatureVersion.recovery
+    private func raiseFeatureVersion(_ command: ProtoRaiseFeatureVersion) throws(SQLiteError)
+        -> [UInt8]
+    {
+        let (former, version) = (writer.featureVersion, command.version)
+        let needsRevision = version > former && version >= FeatureVersion.recovery
         try writer.raiseFeatureVersion(to: version, adding: SystemSchema.additions)
+        if former < FeatureVersion.undo, version >= FeatureVersion.undo, command.undoWindowMs > 0 {
+            return try setUndoWindow(.with { $0.windowMs = command.undoWindowMs })
+        }
         // A new revision carries the version to every node.
         if needsRevision { _ = nextRevision() }
         return result(.none)

@@ -84,12 +84,14 @@ enum SystemLimits {
         case .changePartitions(let command): return partitions(command, version: version)
         case .setErasureCoding(let command): return erasureCoding(command)
         case .putJoinToken(let command): return joinToken(command.token)
-        case .revokeJoinToken, .raiseFeatureVersion, .releaseHold, .endBackupSchedule,
+        case .revokeJoinToken, .releaseHold, .endBackupSchedule,
             .requestCensus,
             .setPublicAccessBlocked:
             return nil
         case .setDefaultOwnership(let command): return ownership(command.ownership)
         case .setRepairDelay(let command): return repairDelay(command)
+        case .setUndoWindow(let command): return UndoLimits.window(command.windowMs)
+        case .raiseFeatureVersion(let command): return UndoLimits.window(command.undoWindowMs)
         case .raiseReplication(let command): return replicationFactor(command.factor)
         case .finishReplication(let command): return replicationFactor(command.factor)
         case .putKeyRing(let ring): return keyRing(ring)

@@ -43,6 +43,9 @@ extension RangeChange {
         if former < FeatureVersion.integrity, writer.featureVersion >= FeatureVersion.integrity {
             try queueConversionOfSmallChunks()
         }
+        if former < FeatureVersion.undo, writer.featureVersion >= FeatureVersion.undo {
+            try setClusterWindow(command.undoWindowMs)
+        }
         let isFilled = writer.registers[.objectCount] > 0 || writer.registers[.uploadCount] > 0
         if !hadUsage, usageTable != nil, isFilled { writer.registers[.isCountingUsage] = 1 }
         return .done

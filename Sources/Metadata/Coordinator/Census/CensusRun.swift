@@ -111,7 +111,7 @@ struct CensusRun {
         var walk = ProtoWalkObjects()
         walk.from = cursor
         walk.limit = UInt32(CensusLimits.chunksPerPage)
-        walk.skipsInline = true
+        (walk.skipsInline, walk.withRemoved) = (true, true)
         return try await queryWithRetries(.walk(walk), of: range, context).page
     }
 

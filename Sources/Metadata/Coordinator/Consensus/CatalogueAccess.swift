@@ -47,6 +47,8 @@ enum CatalogueAccess {
             .setPublicAccessBlocked, .setDefaultOwnership, .raiseReplication:
             [.gateway]
         case .changeRestore: [.gateway]
+        // Only the leader applies the coordinators' own setting.
+        case .setUndoWindow(let command): command.isConfigured ? [] : [.gateway]
         // The initial profile comes from the setting `ERASURE_CODING`, and only the leader proposes
         // it. Later changes come through a gateway.
         case .setErasureCoding(let command): command.isInitial ? [] : [.gateway]
@@ -81,7 +83,9 @@ enum CatalogueAccess {
         // In an upgrade, the system range's leader raises the feature version of every data range,
         // including those that other coordinators lead, and then that of the system range.
         case .raiseFeatureVersion: [.coordinator]
-        case .restoreBucket: [.gateway]
+        case .restoreBucket, .applyUndo, .commitCopy: [.gateway]
+        // Only the range's leader expires and evicts.
+        case .changeHistory(let command): if case .trim = command.change { [] } else { [.gateway] }
         case .garbageDone, .garbagePartsDone, .repairDone, .raiseSweepFence, .unpinGarbage,
             .digestSpan, .finishCensus, .saveCensus, .countUsage, .expireVersions, nil:
             []
@@ -111,6 +115,7 @@ enum CatalogueAccess {
             [.gateway]
         case .listConsumers, .readChanges, .getConsumerDocument, .getReplicationItem, .getCensus:
             [.gateway]
+        case .getHistory, .listHistories, .getHistoryTotals, .listRemoved, .planUndo: [.gateway]
         case .listGarbage, .listRepairs, .listFences, .findUnreferenced, .listStaleUploads,
             .findQueued,
             nil:

@@ -74,7 +74,7 @@ extension RaftHost {
             return false
         }
         switch (try? ProtoRangeCommand(serializedBytes: command))?.kind {
-        case .putObject?, .createUpload?, .putPart?: return true
+        case .putObject?, .createUpload?, .putPart?, .commitCopy?: return true
         case .importVersion(let command)?: return [.put, .marker].contains(command.action)
         case .storeReplica(let command)?: return command.version.action != .remove
         case .setConsumers(let command)?: return !command.document.isEmpty

@@ -21,6 +21,7 @@ extension RaftHost.Configuration {
         supportedVersions: SupportedFeatureVersions = .current, budget: CatalogueBudget? = nil,
         isAllInOne: Bool = false
     ) throws {
+        let isMeasured = budget != nil
         let budget = budget ?? CatalogueBudget(diskBytes: nil)
         let space: FileSpace =
             budget.isReduced || isAllInOne
@@ -47,5 +48,6 @@ extension RaftHost.Configuration {
         checkpoints = budget.checkpoints
         hasSmallReserve = budget.isReduced
         slowsDownAlone = isAllInOne
+        if isMeasured { diskBytes = { RaftHost.diskBytes(at: directory) } }
     }
 }

@@ -71,6 +71,8 @@ package final class RaftHost: Sendable {
         var slowsDownAlone = false
         /// The free bytes on the disk of `directory`; `nil` if unknown. May block.
         package var freeBytes: @Sendable () -> Int?
+        /// The size of that disk; 0 if unknown. May block.
+        var diskBytes: @Sendable () -> Int = { 0 }
 
         package init(me: NodeID, directory: String, groups: [Group], seed: UInt64) {
             self.me = me
@@ -102,6 +104,7 @@ package final class RaftHost: Sendable {
     let isSendingReplacement = Atomic(false)
     let me: NodeID
     let directory: String
+    let diskBytes: @Sendable () -> Int
     package let eventLoop: any EventLoop
     /// The file in which ``recordCommitted()`` saves the groups' applied positions, so that a
     /// restart knows which entries were committed.
@@ -128,6 +131,7 @@ package final class RaftHost: Sendable {
         receiver = parts.receiver
         me = parts.me
         directory = parts.directory
+        diskBytes = parts.diskBytes
         highWaterMark = parts.mark
         eventLoop = parts.eventLoop
         loop = parts.loop
@@ -204,6 +208,7 @@ package final class RaftHost: Sendable {
 private struct Parts: Sendable {
     var me: NodeID
     var directory: String
+    var diskBytes: @Sendable () -> Int
     var mark: HighWaterMark
     var opened: [OpenedGroup]
     var handles: [RangeID: GroupHandle]
@@ -253,6 +258,7 @@ extension RaftHost {
         let directory = configuration.directory + "/snapshots"
         let parts = Parts(
             me: configuration.me, directory: configuration.directory,
+            diskBytes: configuration.diskBytes,
             mark: HighWaterMark(directory: configuration.directory, logger: logger), opened: opened,
             handles: handles, inbox: inbox,
             readers: ReaderPool(

@@ -11,6 +11,8 @@ package struct ReplicaUsage: Sendable {
     /// When the oldest chunk that awaits garbage collection was queued, ignoring those kept for a
     /// backup; `nil` if there is none.
     package var oldestGarbage: WallTime?
+    /// The range's undo history; `nil` for the system range.
+    package var history: ProtoHistoryTotals?
 }
 
 extension RaftHost {
@@ -26,7 +28,7 @@ extension RaftHost {
         }
     }
 
-    private func onReaderThread<Value: Sendable>(
+    func onReaderThread<Value: Sendable>(
         _ body: @escaping @Sendable () throws -> Value
     ) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
@@ -50,13 +52,14 @@ extension RaftHost {
         }
         let rows = try await fetch(.with { $0.usage = .init() }).usage
         usage.rows = rows
+        usage.history = try await fetch(.with { $0.getHistoryTotals = .init() }).historyTotals
         guard rows.garbageCount > 0 else { return usage }
         let first = ProtoRangeQuery.with {
             $0.listGarbage.knownRow = .max
             $0.listGarbage.limit = 1
         }
         let oldest = try await fetch(first).garbage.rows.first
-        usage.oldestGarbage = oldest.map { WallTime(milliseconds: $0.queuedMs) }
+        usage.oldestGarbage = oldest.map { WallTime(milliseconds: abs($0.queuedMs)) }
         return usage
     }
 }

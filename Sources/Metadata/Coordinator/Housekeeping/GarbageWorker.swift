@@ -50,7 +50,9 @@ struct GarbageWorker: Sendable {
             }
             let list =
                 try await consensus.queryAsLeader(range, query)?.garbage ?? ProtoGarbageList()
-            let rows = list.rows.prefix { $0.row <= agedRow || isPastGrace($0, by: list.fenceS) }
+            let rows = list.rows.prefix {
+                $0.row <= agedRow || $0.isPastGrace || isPastGrace($0, by: list.fenceS)
+            }
             guard let last = rows.last else {
                 cursor.after = 0
                 return removed

@@ -11,6 +11,7 @@ struct Housekeeper: Sendable {
     /// Whether the cluster is known not to be on hold, which pauses all background deletion.
     let allowsDeletion: @Sendable () -> Bool
     let garbage: GarbageWorker
+    let history: HistoryWorker
     let repairs: RepairWorker
     let fences: BucketFenceWorker
     let uploads: StaleUploadWorker
@@ -24,11 +25,7 @@ struct Housekeeper: Sendable {
     /// Runs until cancelled.
     func run() async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask {
-                try await work("garbage", from: GarbageCursor(), onlyLed: false) {
-                    allowsDeletion() ? try await garbage.round($0, &$1) : 0
-                }
-            }
+            group.addTask { try await collectGarbage() }
             group.addTask { try await repair() }
             group.addTask {
                 try await work("fences", from: ()) { range, _ in try await fences.round(range) }
@@ -44,6 +41,25 @@ struct Housekeeper: Sendable {
                 }
             }
             try await group.waitForAll()
+        }
+    }
+
+    /// The undo history feeds the garbage queues, so it is trimmed in the same loop, and no faster
+    /// than they are emptied.
+    private func collectGarbage() async throws {
+        var cursors: [RangeID: GarbageCursor] = [:]
+        var history = history
+        while !Task.isCancelled {
+            let isCollecting = cursors.contains { $1.after != 0 && consensus.isLeader($0) }
+            var count = await attempt("undo history", .system) { _ in
+                try await history.round(isCollecting: isCollecting)
+            }
+            for range in consensus.ranges where range != .system && allowsDeletion() {
+                count += await attempt("garbage", range) {
+                    try await garbage.round($0, &cursors[range, default: GarbageCursor()])
+                }
+            }
+            try await pause(isBusy: count > 0)
         }
     }
 
@@ -67,22 +83,21 @@ struct Housekeeper: Sendable {
         }
     }
 
-    /// Runs one worker over the data ranges until cancelled.
+    /// Runs one worker over the data ranges that this node leads, until cancelled.
     ///
     /// - Parameters:
     ///   - start: The initial position in each range.
-    ///   - onlyLed: Whether to skip ranges that another node leads.
     ///   - round: Processes a part of a range's queue, advances the position, and returns the
     ///     number of rows completed.
     private func work<Cursor>(
-        _ name: String, from start: Cursor, onlyLed: Bool = true,
+        _ name: String, from start: Cursor,
         _ round: (RangeID, inout Cursor) async throws -> Int
     ) async throws {
         var cursors: [RangeID: Cursor] = [:]
         while !Task.isCancelled {
             var count = 0
             for range in consensus.ranges where range != .system {
-                guard !onlyLed || consensus.isLeader(range) else { continue }
+                guard consensus.isLeader(range) else { continue }
                 count += await attempt(name, range) {
                     try await round($0, &cursors[range, default: start])
                 }

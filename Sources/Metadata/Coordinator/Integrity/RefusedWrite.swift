@@ -19,6 +19,7 @@ enum RefusedWrite {
         case .putPart(let put): body = put.part.body
         case .importVersion(let imported): body = imported.body
         case .storeReplica(let replica): body = replica.version.body
+        case .commitCopy(let copy): body = copy.step.body
         default: return nil
         }
         return body.chunked.chunks.first?.id

@@ -1,4 +1,5 @@
 import Core
+import Messages
 import Placement
 
 /// The heartbeat-based failure detector. Pure. The system range's leader keeps it in memory, and
@@ -32,6 +33,11 @@ package struct Liveness: Equatable, Sendable {
         /// Coordinators only: its `REPAIR_DELAY` setting (the time until an unresponsive node is
         /// marked lost), or 0 if it does not report one.
         package var repairDelayMilliseconds: Int64 = 0
+        /// Coordinators only: its `UNDO_WINDOW` setting, if it has one.
+        package var undoWindowMilliseconds: Int64?
+        package var pressure: ProtoSpacePressure = .none
+        /// Coordinators only: the undo history has chunks to give up for space.
+        package var canEvictChunks: Bool = false
         /// The heartbeat's timestamp minus the leader's clock on arrival; `nil` if the node runs
         /// release 0.1.0.
         package var clockOffsetMilliseconds: Int64?
@@ -170,6 +176,8 @@ package struct Liveness: Equatable, Sendable {
             || before.report.refusesWrites != after.report.refusesWrites
             || before.report.isBehind != after.report.isBehind
             || before.report.isBelowReserve != after.report.isBelowReserve
+            || before.report.pressure != after.report.pressure
+            || before.report.canEvictChunks != after.report.canEvictChunks
             || (before.report.freeBytes == 0) != (after.report.freeBytes == 0)
     }
 

@@ -151,8 +151,11 @@ actor NodeController {
         if request.timeMs > 0 {
             report.clockOffsetMilliseconds = request.timeMs - max(0, clocks.wall.milliseconds)
         }
+        if role == .storage { report.pressure = ProtoSpacePressure(storage: DiskUse(report)) }
         guard role == .coordinator else { return report }
         report.repairDelayMilliseconds = request.repairDelayMs
+        report.undoWindowMilliseconds = request.hasUndoWindowMs ? request.undoWindowMs : nil
+        (report.pressure, report.canEvictChunks) = (request.pressure, request.canEvictChunks)
         // All coordinators have the same reserve. One that cannot measure its free space reports 0.
         let reserve = UInt64(
             clamping: (consensus as? any RunningConsensus)?.diskSpace?.reservedBytes ?? 0)
@@ -392,6 +395,7 @@ actor NodeController {
         liveness.tick(now: now)
         if liveness.version != before { changed.raise() }
         await applyRepairDelaySetting()
+        await applyUndoWindowSetting()
         await markLost(now: now)
     }
 
@@ -408,6 +412,18 @@ actor NodeController {
         logger.notice(
             "REPAIR_DELAY changed: all live coordinators have a new setting",
             metadata: ["value": "\(DurationText.format(.milliseconds(delay)))"])
+    }
+
+    private func applyUndoWindowSetting() async {
+        guard let window = UndoWindow.newSetting(in: mirror.state, liveness.entries) else { return }
+        let result = await propose { command in
+            command.setUndoWindow = .with { ($0.windowMs, $0.isConfigured) = (window, true) }
+        }
+        guard let result, result.failure == .none else { return }
+        await mirror.waitFor(revision: result.revision)
+        logger.notice(
+            "UNDO_WINDOW changed: all live coordinators have a new setting",
+            metadata: ["value": "\(UndoWindow.format(window))"])
     }
 
     /// - Parameter now: The time at which the liveness was last updated.
@@ -449,26 +465,6 @@ actor NodeController {
         _ fill: @Sendable (inout ProtoSystemCommand) -> Void
     ) async -> ProtoSystemResult? {
         await SystemProposal.propose(consensus, clocks, logger, fill)
-    }
-}
-
-extension Liveness.Report {
-    init(_ request: ProtoHeartbeatRequest) {
-        self.init(
-            usedBytes: request.usedBytes, freeBytes: request.freeBytes,
-            refusesWrites: request.refusesWrites, isBehind: request.isBehind,
-            isBelowReserve: request.isBelowReserve, epoch: request.epoch,
-            problems: Array(request.problems.prefix(CoordinatorLimits.problemsPerNodeMax)))
-        notes = Array(request.notes.prefix(CoordinatorLimits.problemsPerNodeMax))
-        if request.hasFileSystemFreeBytes { fileSystemFreeBytes = request.fileSystemFreeBytes }
-        sizeMix = SizeMix(
-            replicatedPercent: request.replicatedPercent, paddingPercent: request.paddingPercent)
-    }
-}
-
-extension DiskUse {
-    init(_ report: Liveness.Report) {
-        self.init(usedBytes: report.usedBytes, freeBytes: report.freeBytes)
     }
 }
 

@@ -187,6 +187,7 @@ extension ProtoNodeLiveness {
             $0.isBehind = entry.report.isBehind
             $0.isBelowReserve = entry.report.isBelowReserve
             $0.isLowOnSpace = entry.report.isLowOnSpace
+            ($0.pressure, $0.canEvictChunks) = (entry.report.pressure, entry.report.canEvictChunks)
             $0.replicatedPercent = entry.report.sizeMix.replicatedPercent
             $0.paddingPercent = entry.report.sizeMix.paddingPercent
             $0.isReported = entry.isReported

@@ -21,6 +21,8 @@ struct UpgradeController: Sendable {
     /// How long all nodes must have supported a newer version before it is enabled
     /// (`UPGRADE_FINALIZE_AFTER`); `nil` to wait for an operator.
     let waitMilliseconds: Int64?
+    /// The undo window that a new cluster begins with. An upgraded one begins without.
+    var newClusterUndoMilliseconds: Int64 = 0
     let clocks: any Clocks
     let logger: Logger
 
@@ -100,12 +102,19 @@ struct UpgradeController: Sendable {
 
     /// - Returns: Why the change failed or is unconfirmed, or `nil` on success.
     private func raise(to version: Int) async -> String? {
+        let isNew: Bool = consensus.featureVersion(of: .system) == 1
+        let command = ProtoRaiseFeatureVersion.with {
+            $0.version = UInt32(version)
+            if isNew, version >= FeatureVersion.undo {
+                $0.undoWindowMs = newClusterUndoMilliseconds
+            }
+        }
         for range in consensus.ranges where range != .system {
             guard consensus.featureVersion(of: range) < version else { continue }
-            if let problem = await raise(range, to: version) { return problem }
+            if let problem = await raise(range, by: command) { return problem }
         }
         let result = await SystemProposal.propose(consensus, clocks, logger) {
-            $0.raiseFeatureVersion.version = UInt32(version)
+            $0.raiseFeatureVersion = command
         }
         guard let result, result.failure == .none else {
             return "the system range did not confirm the new feature version: try again"
@@ -117,12 +126,12 @@ struct UpgradeController: Sendable {
         return nil
     }
 
-    private func raise(_ range: RangeID, to version: Int) async -> String? {
+    private func raise(_ range: RangeID, by raise: ProtoRaiseFeatureVersion) async -> String? {
         var random = Randomness.system
         let command = ProtoRangeCommand.with {
             $0.id = CommandID.random(using: &random).data
             $0.timeMs = clocks.wall.milliseconds
-            $0.raiseFeatureVersion.version = UInt32(version)
+            $0.raiseFeatureVersion = raise
         }
         do {
             let result: ProtoRangeResult = try await client.propose(

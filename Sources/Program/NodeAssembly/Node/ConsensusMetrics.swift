@@ -60,6 +60,10 @@ final class ConsensusMetrics: Sendable {
         let size = Sample("catalogue.size.bytes", labels, usage.fileBytes)
         guard let rows = usage.rows else { return [size] }
         let age = usage.oldestGarbage.map { max(0, now.milliseconds - $0.milliseconds) / 1000 }
+        let history = usage.history ?? .init()
+        let complete =
+            history.completeUs == 0
+            ? 0 : max(0, now.milliseconds - history.completeUs / 1000) / 1000
         return [
             size,
             Sample("catalogue.objects", labels, rows.objectCount),
@@ -67,6 +71,9 @@ final class ConsensusMetrics: Sendable {
             Sample("catalogue.uploads", labels, rows.uploadCount),
             Sample("garbage.queue.entries", labels, rows.garbageCount),
             Sample("garbage.oldest.age.seconds", labels, age ?? 0),
+            Sample("undo.versions", labels, history.versions),
+            Sample("undo.bytes", labels, history.bytes),
+            Sample("undo.complete.seconds", labels, complete),
         ]
     }
 

@@ -149,6 +149,14 @@ extension MetricDescriptions {
                     Age of the oldest garbage that no backup pins; 0 if there is none. It exceeds \
                     `GARBAGE_GRACE` on hold and while a storage node is down.
                     """),
+            .gauge("dst_undo_versions", by: "range", help: "Removed versions in the undo history."),
+            .gauge("dst_undo_bytes", by: "range", help: "Their size, counted once."),
+            .gauge(
+                "dst_undo_complete_seconds", by: "range",
+                help: """
+                    How far back every bucket that keeps a history can be rewound; 0 if none keeps \
+                    one. It falls below `UNDO_WINDOW` when disks run short.
+                    """),
             .gauge("dst_catalogue_disk_free_bytes", help: "Free space on the coordinator's disk."),
             .gauge(
                 "dst_catalogue_disk_reserved_bytes",

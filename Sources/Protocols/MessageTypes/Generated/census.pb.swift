@@ -112,6 +112,9 @@ package nonisolated struct ProtoBodyAddress: Sendable {
   /// VersionID; empty: the null version, or an upload
   package var version: Data = Data()
 
+  /// Not 0: a row of the undo history, and `bucket` is History.id. Since feature version 6.
+  package var removed: Int64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -139,6 +142,9 @@ package nonisolated struct ProtoWalkCursor: Sendable {
 
   /// of the version in `address`, which need not exist any more
   package var versionOrder: Int64 = 0
+
+  /// it has gone on to the undo history
+  package var isPastObjects: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -195,6 +201,12 @@ package nonisolated struct ProtoWalkObjects: @unchecked Sendable {
   package var hasScope: Bool {_storage._scope != nil}
   /// Clears the value of `scope`. Subsequent reads from it will return its default value.
   package mutating func clearScope() {_uniqueStorage()._scope = nil}
+
+  /// the undo history follows the objects
+  package var withRemoved: Bool {
+    get {_storage._withRemoved}
+    set {_uniqueStorage()._withRemoved = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -761,7 +773,7 @@ nonisolated extension ProtoDamage: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension ProtoBodyAddress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BodyAddress"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}upload\0\u{1}part\0\u{1}version\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}upload\0\u{1}part\0\u{1}version\0\u{1}removed\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -774,6 +786,7 @@ nonisolated extension ProtoBodyAddress: SwiftProtobuf.Message, SwiftProtobuf._Me
       case 3: try { try decoder.decodeSingularBytesField(value: &self.upload) }()
       case 4: try { try decoder.decodeSingularUInt32Field(value: &self.part) }()
       case 5: try { try decoder.decodeSingularBytesField(value: &self.version) }()
+      case 6: try { try decoder.decodeSingularInt64Field(value: &self.removed) }()
       default: break
       }
     }
@@ -795,6 +808,9 @@ nonisolated extension ProtoBodyAddress: SwiftProtobuf.Message, SwiftProtobuf._Me
     if !self.version.isEmpty {
       try visitor.visitSingularBytesField(value: self.version, fieldNumber: 5)
     }
+    if self.removed != 0 {
+      try visitor.visitSingularInt64Field(value: self.removed, fieldNumber: 6)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -804,6 +820,7 @@ nonisolated extension ProtoBodyAddress: SwiftProtobuf.Message, SwiftProtobuf._Me
     if lhs.upload != rhs.upload {return false}
     if lhs.part != rhs.part {return false}
     if lhs.version != rhs.version {return false}
+    if lhs.removed != rhs.removed {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -811,7 +828,7 @@ nonisolated extension ProtoBodyAddress: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoWalkCursor: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WalkCursor"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_past_uploads\0\u{1}address\0\u{1}chunk\0\u{3}version_order\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_past_uploads\0\u{1}address\0\u{1}chunk\0\u{3}version_order\0\u{3}is_past_objects\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -823,6 +840,7 @@ nonisolated extension ProtoWalkCursor: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 2: try { try decoder.decodeSingularMessageField(value: &self._address) }()
       case 3: try { try decoder.decodeSingularUInt32Field(value: &self.chunk) }()
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.versionOrder) }()
+      case 5: try { try decoder.decodeSingularBoolField(value: &self.isPastObjects) }()
       default: break
       }
     }
@@ -845,6 +863,9 @@ nonisolated extension ProtoWalkCursor: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if self.versionOrder != 0 {
       try visitor.visitSingularInt64Field(value: self.versionOrder, fieldNumber: 4)
     }
+    if self.isPastObjects != false {
+      try visitor.visitSingularBoolField(value: self.isPastObjects, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -853,6 +874,7 @@ nonisolated extension ProtoWalkCursor: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs._address != rhs._address {return false}
     if lhs.chunk != rhs.chunk {return false}
     if lhs.versionOrder != rhs.versionOrder {return false}
+    if lhs.isPastObjects != rhs.isPastObjects {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -860,7 +882,7 @@ nonisolated extension ProtoWalkCursor: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoWalkObjects: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WalkObjects"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}from\0\u{1}limit\0\u{3}bytes_max\0\u{3}with_bodies\0\u{3}skips_inline\0\u{1}scope\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}from\0\u{1}limit\0\u{3}bytes_max\0\u{3}with_bodies\0\u{3}skips_inline\0\u{1}scope\0\u{3}with_removed\0")
 
   fileprivate class _StorageClass {
     var _from: ProtoWalkCursor? = nil
@@ -869,6 +891,7 @@ nonisolated extension ProtoWalkObjects: SwiftProtobuf.Message, SwiftProtobuf._Me
     var _withBodies: Bool = false
     var _skipsInline: Bool = false
     var _scope: ProtoWalkScope? = nil
+    var _withRemoved: Bool = false
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -885,6 +908,7 @@ nonisolated extension ProtoWalkObjects: SwiftProtobuf.Message, SwiftProtobuf._Me
       _withBodies = source._withBodies
       _skipsInline = source._skipsInline
       _scope = source._scope
+      _withRemoved = source._withRemoved
     }
   }
 
@@ -909,6 +933,7 @@ nonisolated extension ProtoWalkObjects: SwiftProtobuf.Message, SwiftProtobuf._Me
         case 4: try { try decoder.decodeSingularBoolField(value: &_storage._withBodies) }()
         case 5: try { try decoder.decodeSingularBoolField(value: &_storage._skipsInline) }()
         case 6: try { try decoder.decodeSingularMessageField(value: &_storage._scope) }()
+        case 7: try { try decoder.decodeSingularBoolField(value: &_storage._withRemoved) }()
         default: break
         }
       }
@@ -939,6 +964,9 @@ nonisolated extension ProtoWalkObjects: SwiftProtobuf.Message, SwiftProtobuf._Me
       try { if let v = _storage._scope {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 6)
       } }()
+      if _storage._withRemoved != false {
+        try visitor.visitSingularBoolField(value: _storage._withRemoved, fieldNumber: 7)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -954,6 +982,7 @@ nonisolated extension ProtoWalkObjects: SwiftProtobuf.Message, SwiftProtobuf._Me
         if _storage._withBodies != rhs_storage._withBodies {return false}
         if _storage._skipsInline != rhs_storage._skipsInline {return false}
         if _storage._scope != rhs_storage._scope {return false}
+        if _storage._withRemoved != rhs_storage._withRemoved {return false}
         return true
       }
       if !storagesAreEqual {return false}

@@ -98,49 +98,73 @@ package nonisolated struct ProtoSwapChunk: Sendable {
 
 /// A key or a bucket that may have chunks in another layout than the policy asks for. As a query,
 /// it returns the next ConversionPage.
-package nonisolated struct ProtoConversionTask: Sendable {
+package nonisolated struct ProtoConversionTask: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
   /// its place in the queue; changes with each page
-  package var row: UInt64 = 0
+  package var row: UInt64 {
+    get {_storage._row}
+    set {_uniqueStorage()._row = newValue}
+  }
 
-  package var bucket: UInt64 = 0
+  package var bucket: UInt64 {
+    get {_storage._bucket}
+    set {_uniqueStorage()._bucket = newValue}
+  }
 
   /// empty: the whole bucket
-  package var key: Data = Data()
+  package var key: Data {
+    get {_storage._key}
+    set {_uniqueStorage()._key = newValue}
+  }
 
   /// by the range's policy; not stored
-  package var profile: UInt32 = 0
+  package var profile: UInt32 {
+    get {_storage._profile}
+    set {_uniqueStorage()._profile = newValue}
+  }
 
   /// absent: the beginning
   package var cursor: ProtoWalkCursor {
-    get {_cursor ?? ProtoWalkCursor()}
-    set {_cursor = newValue}
+    get {_storage._cursor ?? ProtoWalkCursor()}
+    set {_uniqueStorage()._cursor = newValue}
   }
   /// Returns true if `cursor` has been explicitly set.
-  package var hasCursor: Bool {self._cursor != nil}
+  package var hasCursor: Bool {_storage._cursor != nil}
   /// Clears the value of `cursor`. Subsequent reads from it will return its default value.
-  package mutating func clearCursor() {self._cursor = nil}
+  package mutating func clearCursor() {_uniqueStorage()._cursor = nil}
 
   /// an estimate
-  package var remainingBytes: UInt64 = 0
+  package var remainingBytes: UInt64 {
+    get {_storage._remainingBytes}
+    set {_uniqueStorage()._remainingBytes = newValue}
+  }
 
   /// a write may have landed behind the cursor
-  package var needsAnotherPass: Bool = false
+  package var needsAnotherPass: Bool {
+    get {_storage._needsAnotherPass}
+    set {_uniqueStorage()._needsAnotherPass = newValue}
+  }
 
   /// why a chunk was skipped
-  package var failure: String = String()
+  package var failure: String {
+    get {_storage._failure}
+    set {_uniqueStorage()._failure = newValue}
+  }
 
   /// not 0: the pass has ended with a failure, and waits for a retry
-  package var failedMs: Int64 = 0
+  package var failedMs: Int64 {
+    get {_storage._failedMs}
+    set {_uniqueStorage()._failedMs = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _cursor: ProtoWalkCursor? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct ProtoConversionPage: Sendable {
@@ -514,71 +538,123 @@ nonisolated extension ProtoConversionTask: SwiftProtobuf.Message, SwiftProtobuf.
   package static let protoMessageName: String = _protobuf_package + ".ConversionTask"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}row\0\u{1}bucket\0\u{1}key\0\u{1}profile\0\u{1}cursor\0\u{3}remaining_bytes\0\u{3}needs_another_pass\0\u{1}failure\0\u{3}failed_ms\0")
 
+  fileprivate class _StorageClass {
+    var _row: UInt64 = 0
+    var _bucket: UInt64 = 0
+    var _key: Data = Data()
+    var _profile: UInt32 = 0
+    var _cursor: ProtoWalkCursor? = nil
+    var _remainingBytes: UInt64 = 0
+    var _needsAnotherPass: Bool = false
+    var _failure: String = String()
+    var _failedMs: Int64 = 0
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _row = source._row
+      _bucket = source._bucket
+      _key = source._key
+      _profile = source._profile
+      _cursor = source._cursor
+      _remainingBytes = source._remainingBytes
+      _needsAnotherPass = source._needsAnotherPass
+      _failure = source._failure
+      _failedMs = source._failedMs
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.row) }()
-      case 2: try { try decoder.decodeSingularFixed64Field(value: &self.bucket) }()
-      case 3: try { try decoder.decodeSingularBytesField(value: &self.key) }()
-      case 4: try { try decoder.decodeSingularUInt32Field(value: &self.profile) }()
-      case 5: try { try decoder.decodeSingularMessageField(value: &self._cursor) }()
-      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.remainingBytes) }()
-      case 7: try { try decoder.decodeSingularBoolField(value: &self.needsAnotherPass) }()
-      case 8: try { try decoder.decodeSingularStringField(value: &self.failure) }()
-      case 9: try { try decoder.decodeSingularInt64Field(value: &self.failedMs) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularUInt64Field(value: &_storage._row) }()
+        case 2: try { try decoder.decodeSingularFixed64Field(value: &_storage._bucket) }()
+        case 3: try { try decoder.decodeSingularBytesField(value: &_storage._key) }()
+        case 4: try { try decoder.decodeSingularUInt32Field(value: &_storage._profile) }()
+        case 5: try { try decoder.decodeSingularMessageField(value: &_storage._cursor) }()
+        case 6: try { try decoder.decodeSingularUInt64Field(value: &_storage._remainingBytes) }()
+        case 7: try { try decoder.decodeSingularBoolField(value: &_storage._needsAnotherPass) }()
+        case 8: try { try decoder.decodeSingularStringField(value: &_storage._failure) }()
+        case 9: try { try decoder.decodeSingularInt64Field(value: &_storage._failedMs) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.row != 0 {
-      try visitor.visitSingularUInt64Field(value: self.row, fieldNumber: 1)
-    }
-    if self.bucket != 0 {
-      try visitor.visitSingularFixed64Field(value: self.bucket, fieldNumber: 2)
-    }
-    if !self.key.isEmpty {
-      try visitor.visitSingularBytesField(value: self.key, fieldNumber: 3)
-    }
-    if self.profile != 0 {
-      try visitor.visitSingularUInt32Field(value: self.profile, fieldNumber: 4)
-    }
-    try { if let v = self._cursor {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-    } }()
-    if self.remainingBytes != 0 {
-      try visitor.visitSingularUInt64Field(value: self.remainingBytes, fieldNumber: 6)
-    }
-    if self.needsAnotherPass != false {
-      try visitor.visitSingularBoolField(value: self.needsAnotherPass, fieldNumber: 7)
-    }
-    if !self.failure.isEmpty {
-      try visitor.visitSingularStringField(value: self.failure, fieldNumber: 8)
-    }
-    if self.failedMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.failedMs, fieldNumber: 9)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._row != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._row, fieldNumber: 1)
+      }
+      if _storage._bucket != 0 {
+        try visitor.visitSingularFixed64Field(value: _storage._bucket, fieldNumber: 2)
+      }
+      if !_storage._key.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._key, fieldNumber: 3)
+      }
+      if _storage._profile != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._profile, fieldNumber: 4)
+      }
+      try { if let v = _storage._cursor {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+      } }()
+      if _storage._remainingBytes != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._remainingBytes, fieldNumber: 6)
+      }
+      if _storage._needsAnotherPass != false {
+        try visitor.visitSingularBoolField(value: _storage._needsAnotherPass, fieldNumber: 7)
+      }
+      if !_storage._failure.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._failure, fieldNumber: 8)
+      }
+      if _storage._failedMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._failedMs, fieldNumber: 9)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoConversionTask, rhs: ProtoConversionTask) -> Bool {
-    if lhs.row != rhs.row {return false}
-    if lhs.bucket != rhs.bucket {return false}
-    if lhs.key != rhs.key {return false}
-    if lhs.profile != rhs.profile {return false}
-    if lhs._cursor != rhs._cursor {return false}
-    if lhs.remainingBytes != rhs.remainingBytes {return false}
-    if lhs.needsAnotherPass != rhs.needsAnotherPass {return false}
-    if lhs.failure != rhs.failure {return false}
-    if lhs.failedMs != rhs.failedMs {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._row != rhs_storage._row {return false}
+        if _storage._bucket != rhs_storage._bucket {return false}
+        if _storage._key != rhs_storage._key {return false}
+        if _storage._profile != rhs_storage._profile {return false}
+        if _storage._cursor != rhs_storage._cursor {return false}
+        if _storage._remainingBytes != rhs_storage._remainingBytes {return false}
+        if _storage._needsAnotherPass != rhs_storage._needsAnotherPass {return false}
+        if _storage._failure != rhs_storage._failure {return false}
+        if _storage._failedMs != rhs_storage._failedMs {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

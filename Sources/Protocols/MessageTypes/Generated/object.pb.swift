@@ -851,6 +851,18 @@ package nonisolated struct ProtoObjectHead: @unchecked Sendable {
   /// Clears the value of `replication`. Subsequent reads from it will return its default value.
   package mutating func clearReplication() {_uniqueStorage()._replication = nil}
 
+  /// Both set by apply, in a range that keeps an undo history. Since feature version 6.
+  package var committedUs: Int64 {
+    get {_storage._committedUs}
+    set {_uniqueStorage()._committedUs = newValue}
+  }
+
+  /// not 0: rows of the history with this number describe its bytes
+  package var content: Int64 {
+    get {_storage._content}
+    set {_uniqueStorage()._content = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -859,53 +871,73 @@ package nonisolated struct ProtoObjectHead: @unchecked Sendable {
 }
 
 /// What apply decodes of an ObjectHead that is replaced or deleted.
-package nonisolated struct ProtoHeadState: Sendable {
+package nonisolated struct ProtoHeadState: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var version: Data = Data()
+  package var version: Data {
+    get {_storage._version}
+    set {_uniqueStorage()._version = newValue}
+  }
 
-  package var tagCount: UInt32 = 0
+  package var tagCount: UInt32 {
+    get {_storage._tagCount}
+    set {_uniqueStorage()._tagCount = newValue}
+  }
 
   package var retention: ProtoRetention {
-    get {_retention ?? ProtoRetention()}
-    set {_retention = newValue}
+    get {_storage._retention ?? ProtoRetention()}
+    set {_uniqueStorage()._retention = newValue}
   }
   /// Returns true if `retention` has been explicitly set.
-  package var hasRetention: Bool {self._retention != nil}
+  package var hasRetention: Bool {_storage._retention != nil}
   /// Clears the value of `retention`. Subsequent reads from it will return its default value.
-  package mutating func clearRetention() {self._retention = nil}
+  package mutating func clearRetention() {_uniqueStorage()._retention = nil}
 
-  package var legalHold: ProtoLegalHold = .none
+  package var legalHold: ProtoLegalHold {
+    get {_storage._legalHold}
+    set {_uniqueStorage()._legalHold = newValue}
+  }
 
-  package var nullSequence: UInt64 = 0
+  package var nullSequence: UInt64 {
+    get {_storage._nullSequence}
+    set {_uniqueStorage()._nullSequence = newValue}
+  }
 
   package var origin: ProtoOrigin {
-    get {_origin ?? ProtoOrigin()}
-    set {_origin = newValue}
+    get {_storage._origin ?? ProtoOrigin()}
+    set {_uniqueStorage()._origin = newValue}
   }
   /// Returns true if `origin` has been explicitly set.
-  package var hasOrigin: Bool {self._origin != nil}
+  package var hasOrigin: Bool {_storage._origin != nil}
   /// Clears the value of `origin`. Subsequent reads from it will return its default value.
-  package mutating func clearOrigin() {self._origin = nil}
+  package mutating func clearOrigin() {_uniqueStorage()._origin = nil}
 
   package var replication: ProtoReplicationState {
-    get {_replication ?? ProtoReplicationState()}
-    set {_replication = newValue}
+    get {_storage._replication ?? ProtoReplicationState()}
+    set {_uniqueStorage()._replication = newValue}
   }
   /// Returns true if `replication` has been explicitly set.
-  package var hasReplication: Bool {self._replication != nil}
+  package var hasReplication: Bool {_storage._replication != nil}
   /// Clears the value of `replication`. Subsequent reads from it will return its default value.
-  package mutating func clearReplication() {self._replication = nil}
+  package mutating func clearReplication() {_uniqueStorage()._replication = nil}
+
+  package var committedUs: Int64 {
+    get {_storage._committedUs}
+    set {_uniqueStorage()._committedUs = newValue}
+  }
+
+  package var content: Int64 {
+    get {_storage._content}
+    set {_uniqueStorage()._content = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _retention: ProtoRetention? = nil
-  fileprivate var _origin: ProtoOrigin? = nil
-  fileprivate var _replication: ProtoReplicationState? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// What a listing decodes of an ObjectHead.
@@ -1911,7 +1943,7 @@ nonisolated extension ProtoReplicationState: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ObjectHead"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}headers\0\u{3}user_metadata\0\u{1}checksum\0\u{3}part_count\0\u{1}access\0\u{1}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{3}customer_key\0\u{3}null_sequence\0\u{1}kms\0\u{1}origin\0\u{1}replication\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}headers\0\u{3}user_metadata\0\u{1}checksum\0\u{3}part_count\0\u{1}access\0\u{1}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{3}customer_key\0\u{3}null_sequence\0\u{1}kms\0\u{1}origin\0\u{1}replication\0\u{3}committed_us\0\u{1}content\0")
 
   fileprivate class _StorageClass {
     var _size: UInt64 = 0
@@ -1931,6 +1963,8 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _kms: ProtoKMSParameters? = nil
     var _origin: ProtoOrigin? = nil
     var _replication: ProtoReplicationState? = nil
+    var _committedUs: Int64 = 0
+    var _content: Int64 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1958,6 +1992,8 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _kms = source._kms
       _origin = source._origin
       _replication = source._replication
+      _committedUs = source._committedUs
+      _content = source._content
     }
   }
 
@@ -1993,6 +2029,8 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 15: try { try decoder.decodeSingularMessageField(value: &_storage._kms) }()
         case 16: try { try decoder.decodeSingularMessageField(value: &_storage._origin) }()
         case 17: try { try decoder.decodeSingularMessageField(value: &_storage._replication) }()
+        case 18: try { try decoder.decodeSingularInt64Field(value: &_storage._committedUs) }()
+        case 19: try { try decoder.decodeSingularInt64Field(value: &_storage._content) }()
         default: break
         }
       }
@@ -2056,6 +2094,12 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
       try { if let v = _storage._replication {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
       } }()
+      if _storage._committedUs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._committedUs, fieldNumber: 18)
+      }
+      if _storage._content != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._content, fieldNumber: 19)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2082,6 +2126,8 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._kms != rhs_storage._kms {return false}
         if _storage._origin != rhs_storage._origin {return false}
         if _storage._replication != rhs_storage._replication {return false}
+        if _storage._committedUs != rhs_storage._committedUs {return false}
+        if _storage._content != rhs_storage._content {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -2093,63 +2139,125 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeadState"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{9}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{4}\u{2}null_sequence\0\u{2}\u{2}origin\0\u{1}replication\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{9}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{4}\u{2}null_sequence\0\u{2}\u{2}origin\0\u{1}replication\0\u{3}committed_us\0\u{1}content\0")
+
+  fileprivate class _StorageClass {
+    var _version: Data = Data()
+    var _tagCount: UInt32 = 0
+    var _retention: ProtoRetention? = nil
+    var _legalHold: ProtoLegalHold = .none
+    var _nullSequence: UInt64 = 0
+    var _origin: ProtoOrigin? = nil
+    var _replication: ProtoReplicationState? = nil
+    var _committedUs: Int64 = 0
+    var _content: Int64 = 0
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _version = source._version
+      _tagCount = source._tagCount
+      _retention = source._retention
+      _legalHold = source._legalHold
+      _nullSequence = source._nullSequence
+      _origin = source._origin
+      _replication = source._replication
+      _committedUs = source._committedUs
+      _content = source._content
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 9: try { try decoder.decodeSingularBytesField(value: &self.version) }()
-      case 10: try { try decoder.decodeSingularUInt32Field(value: &self.tagCount) }()
-      case 11: try { try decoder.decodeSingularMessageField(value: &self._retention) }()
-      case 12: try { try decoder.decodeSingularEnumField(value: &self.legalHold) }()
-      case 14: try { try decoder.decodeSingularUInt64Field(value: &self.nullSequence) }()
-      case 16: try { try decoder.decodeSingularMessageField(value: &self._origin) }()
-      case 17: try { try decoder.decodeSingularMessageField(value: &self._replication) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 9: try { try decoder.decodeSingularBytesField(value: &_storage._version) }()
+        case 10: try { try decoder.decodeSingularUInt32Field(value: &_storage._tagCount) }()
+        case 11: try { try decoder.decodeSingularMessageField(value: &_storage._retention) }()
+        case 12: try { try decoder.decodeSingularEnumField(value: &_storage._legalHold) }()
+        case 14: try { try decoder.decodeSingularUInt64Field(value: &_storage._nullSequence) }()
+        case 16: try { try decoder.decodeSingularMessageField(value: &_storage._origin) }()
+        case 17: try { try decoder.decodeSingularMessageField(value: &_storage._replication) }()
+        case 18: try { try decoder.decodeSingularInt64Field(value: &_storage._committedUs) }()
+        case 19: try { try decoder.decodeSingularInt64Field(value: &_storage._content) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.version.isEmpty {
-      try visitor.visitSingularBytesField(value: self.version, fieldNumber: 9)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._version.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._version, fieldNumber: 9)
+      }
+      if _storage._tagCount != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._tagCount, fieldNumber: 10)
+      }
+      try { if let v = _storage._retention {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
+      } }()
+      if _storage._legalHold != .none {
+        try visitor.visitSingularEnumField(value: _storage._legalHold, fieldNumber: 12)
+      }
+      if _storage._nullSequence != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._nullSequence, fieldNumber: 14)
+      }
+      try { if let v = _storage._origin {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+      } }()
+      try { if let v = _storage._replication {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
+      } }()
+      if _storage._committedUs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._committedUs, fieldNumber: 18)
+      }
+      if _storage._content != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._content, fieldNumber: 19)
+      }
     }
-    if self.tagCount != 0 {
-      try visitor.visitSingularUInt32Field(value: self.tagCount, fieldNumber: 10)
-    }
-    try { if let v = self._retention {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 11)
-    } }()
-    if self.legalHold != .none {
-      try visitor.visitSingularEnumField(value: self.legalHold, fieldNumber: 12)
-    }
-    if self.nullSequence != 0 {
-      try visitor.visitSingularUInt64Field(value: self.nullSequence, fieldNumber: 14)
-    }
-    try { if let v = self._origin {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
-    } }()
-    try { if let v = self._replication {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 17)
-    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoHeadState, rhs: ProtoHeadState) -> Bool {
-    if lhs.version != rhs.version {return false}
-    if lhs.tagCount != rhs.tagCount {return false}
-    if lhs._retention != rhs._retention {return false}
-    if lhs.legalHold != rhs.legalHold {return false}
-    if lhs.nullSequence != rhs.nullSequence {return false}
-    if lhs._origin != rhs._origin {return false}
-    if lhs._replication != rhs._replication {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._version != rhs_storage._version {return false}
+        if _storage._tagCount != rhs_storage._tagCount {return false}
+        if _storage._retention != rhs_storage._retention {return false}
+        if _storage._legalHold != rhs_storage._legalHold {return false}
+        if _storage._nullSequence != rhs_storage._nullSequence {return false}
+        if _storage._origin != rhs_storage._origin {return false}
+        if _storage._replication != rhs_storage._replication {return false}
+        if _storage._committedUs != rhs_storage._committedUs {return false}
+        if _storage._content != rhs_storage._content {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -653,6 +653,35 @@ package nonisolated struct ProtoStoreReplica: Sendable {
   fileprivate var _version: ProtoImportVersion? = nil
 }
 
+/// Stores the copy that an UndoStep asks for, as a new version with the step's head. A multipart body
+/// completes that open upload with `parts`, as in ImportVersion. Since feature version 6.
+package nonisolated struct ProtoCommitCopy: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var bucket: UInt64 = 0
+
+  package var step: ProtoUndoStep {
+    get {_step ?? ProtoUndoStep()}
+    set {_step = newValue}
+  }
+  /// Returns true if `step` has been explicitly set.
+  package var hasStep: Bool {self._step != nil}
+  /// Clears the value of `step`. Subsequent reads from it will return its default value.
+  package mutating func clearStep() {self._step = nil}
+
+  package var parts: [ProtoCompletedPart] = []
+
+  package var missing: [ProtoMissingCopy] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+
+  fileprivate var _step: ProtoUndoStep? = nil
+}
+
 package nonisolated struct ProtoAbortUpload: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -678,9 +707,21 @@ package nonisolated struct ProtoFenceBucket: Sendable {
 
   package var bucket: UInt64 = 0
 
+  /// kept for the undo window. Since feature version 6.
+  package var deleted: ProtoDeletedBucket {
+    get {_deleted ?? ProtoDeletedBucket()}
+    set {_deleted = newValue}
+  }
+  /// Returns true if `deleted` has been explicitly set.
+  package var hasDeleted: Bool {self._deleted != nil}
+  /// Clears the value of `deleted`. Subsequent reads from it will return its default value.
+  package mutating func clearDeleted() {self._deleted = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
+
+  fileprivate var _deleted: ProtoDeletedBucket? = nil
 }
 
 /// The system range has removed the bucket, so ListFences omits it. The fence stays permanently;
@@ -908,6 +949,9 @@ package nonisolated struct ProtoRaiseFeatureVersion: Sendable {
   // methods supported on all messages.
 
   package var version: UInt32 = 0
+
+  /// takes effect together with feature version 6
+  package var undoWindowMs: Int64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1395,6 +1439,30 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     set {_uniqueStorage()._kind = .saveCensus(newValue)}
   }
 
+  package var changeHistory: ProtoChangeHistory {
+    get {
+      if case .changeHistory(let v)? = _storage._kind {return v}
+      return ProtoChangeHistory()
+    }
+    set {_uniqueStorage()._kind = .changeHistory(newValue)}
+  }
+
+  package var applyUndo: ProtoApplyUndo {
+    get {
+      if case .applyUndo(let v)? = _storage._kind {return v}
+      return ProtoApplyUndo()
+    }
+    set {_uniqueStorage()._kind = .applyUndo(newValue)}
+  }
+
+  package var commitCopy: ProtoCommitCopy {
+    get {
+      if case .commitCopy(let v)? = _storage._kind {return v}
+      return ProtoCommitCopy()
+    }
+    set {_uniqueStorage()._kind = .commitCopy(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated indirect enum OneOf_Kind: Equatable, Sendable {
@@ -1440,6 +1508,9 @@ package nonisolated struct ProtoRangeCommand: @unchecked Sendable {
     case storeReplica(ProtoStoreReplica)
     case adoptVersions(ProtoAdoptVersions)
     case saveCensus(ProtoCensusCheckpoint)
+    case changeHistory(ProtoChangeHistory)
+    case applyUndo(ProtoApplyUndo)
+    case commitCopy(ProtoCommitCopy)
 
   }
 
@@ -1583,6 +1654,16 @@ package nonisolated struct ProtoRangeResult: @unchecked Sendable {
     get {_storage._futureFenceS}
     set {_uniqueStorage()._futureFenceS = newValue}
   }
+
+  /// only versions and bytes. Since feature version 6.
+  package var purged: ProtoHistoryTotals {
+    get {_storage._purged ?? ProtoHistoryTotals()}
+    set {_uniqueStorage()._purged = newValue}
+  }
+  /// Returns true if `purged` has been explicitly set.
+  package var hasPurged: Bool {_storage._purged != nil}
+  /// Clears the value of `purged`. Subsequent reads from it will return its default value.
+  package mutating func clearPurged() {_uniqueStorage()._purged = nil}
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1899,6 +1980,7 @@ package nonisolated struct ProtoGarbageRow: Sendable {
 
   package var row: UInt64 = 0
 
+  /// negated if it has spent its grace period in the undo history
   package var queuedMs: Int64 = 0
 
   /// ChunkIDs
@@ -2532,6 +2614,47 @@ package nonisolated struct ProtoRangeQuery: Sendable {
     set {kind = .getReplicationItem(newValue)}
   }
 
+  /// a bucket, or History.id
+  package var getHistory: UInt64 {
+    get {
+      if case .getHistory(let v)? = kind {return v}
+      return 0
+    }
+    set {kind = .getHistory(newValue)}
+  }
+
+  package var listHistories: ProtoListHistories {
+    get {
+      if case .listHistories(let v)? = kind {return v}
+      return ProtoListHistories()
+    }
+    set {kind = .listHistories(newValue)}
+  }
+
+  package var getHistoryTotals: ProtoGetHistoryTotals {
+    get {
+      if case .getHistoryTotals(let v)? = kind {return v}
+      return ProtoGetHistoryTotals()
+    }
+    set {kind = .getHistoryTotals(newValue)}
+  }
+
+  package var listRemoved: ProtoListRemoved {
+    get {
+      if case .listRemoved(let v)? = kind {return v}
+      return ProtoListRemoved()
+    }
+    set {kind = .listRemoved(newValue)}
+  }
+
+  package var planUndo: ProtoPlanUndo {
+    get {
+      if case .planUndo(let v)? = kind {return v}
+      return ProtoPlanUndo()
+    }
+    set {kind = .planUndo(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated indirect enum OneOf_Kind: Equatable, Sendable {
@@ -2564,6 +2687,12 @@ package nonisolated struct ProtoRangeQuery: Sendable {
     case readChanges(ProtoReadChanges)
     case getConsumerDocument(ProtoGetConsumerDocument)
     case getReplicationItem(ProtoGetReplicationItem)
+    /// a bucket, or History.id
+    case getHistory(UInt64)
+    case listHistories(ProtoListHistories)
+    case getHistoryTotals(ProtoGetHistoryTotals)
+    case listRemoved(ProtoListRemoved)
+    case planUndo(ProtoPlanUndo)
 
   }
 
@@ -2815,6 +2944,46 @@ package nonisolated struct ProtoRangeResponse: @unchecked Sendable {
     set {_uniqueStorage()._kind = .replicationItem(newValue)}
   }
 
+  package var history: ProtoHistory {
+    get {
+      if case .history(let v)? = _storage._kind {return v}
+      return ProtoHistory()
+    }
+    set {_uniqueStorage()._kind = .history(newValue)}
+  }
+
+  package var histories: ProtoHistoryList {
+    get {
+      if case .histories(let v)? = _storage._kind {return v}
+      return ProtoHistoryList()
+    }
+    set {_uniqueStorage()._kind = .histories(newValue)}
+  }
+
+  package var historyTotals: ProtoHistoryTotals {
+    get {
+      if case .historyTotals(let v)? = _storage._kind {return v}
+      return ProtoHistoryTotals()
+    }
+    set {_uniqueStorage()._kind = .historyTotals(newValue)}
+  }
+
+  package var removed: ProtoRemovedList {
+    get {
+      if case .removed(let v)? = _storage._kind {return v}
+      return ProtoRemovedList()
+    }
+    set {_uniqueStorage()._kind = .removed(newValue)}
+  }
+
+  package var undoPlan: ProtoUndoPlan {
+    get {
+      if case .undoPlan(let v)? = _storage._kind {return v}
+      return ProtoUndoPlan()
+    }
+    set {_uniqueStorage()._kind = .undoPlan(newValue)}
+  }
+
   /// With every answer to GetObject, FindOverrides and ListChangedKeys.
   package var versioning: ProtoVersioning {
     get {_storage._versioning}
@@ -2874,6 +3043,11 @@ package nonisolated struct ProtoRangeResponse: @unchecked Sendable {
     case changes(ProtoChangePage)
     case consumerDocument(Data)
     case replicationItem(ProtoReplicationItem)
+    case history(ProtoHistory)
+    case histories(ProtoHistoryList)
+    case historyTotals(ProtoHistoryTotals)
+    case removed(ProtoRemovedList)
+    case undoPlan(ProtoUndoPlan)
 
   }
 
@@ -3561,6 +3735,55 @@ nonisolated extension ProtoStoreReplica: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
+nonisolated extension ProtoCommitCopy: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".CommitCopy"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}step\0\u{1}parts\0\u{1}missing\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularFixed64Field(value: &self.bucket) }()
+      case 2: try { try decoder.decodeSingularMessageField(value: &self._step) }()
+      case 3: try { try decoder.decodeRepeatedMessageField(value: &self.parts) }()
+      case 4: try { try decoder.decodeRepeatedMessageField(value: &self.missing) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
+    if self.bucket != 0 {
+      try visitor.visitSingularFixed64Field(value: self.bucket, fieldNumber: 1)
+    }
+    try { if let v = self._step {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+    } }()
+    if !self.parts.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.parts, fieldNumber: 3)
+    }
+    if !self.missing.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.missing, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoCommitCopy, rhs: ProtoCommitCopy) -> Bool {
+    if lhs.bucket != rhs.bucket {return false}
+    if lhs._step != rhs._step {return false}
+    if lhs.parts != rhs.parts {return false}
+    if lhs.missing != rhs.missing {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoAbortUpload: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AbortUpload"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}upload\0")
@@ -3603,7 +3826,7 @@ nonisolated extension ProtoAbortUpload: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoFenceBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FenceBucket"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}deleted\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -3612,20 +3835,29 @@ nonisolated extension ProtoFenceBucket: SwiftProtobuf.Message, SwiftProtobuf._Me
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularFixed64Field(value: &self.bucket) }()
+      case 2: try { try decoder.decodeSingularMessageField(value: &self._deleted) }()
       default: break
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if self.bucket != 0 {
       try visitor.visitSingularFixed64Field(value: self.bucket, fieldNumber: 1)
     }
+    try { if let v = self._deleted {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoFenceBucket, rhs: ProtoFenceBucket) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
+    if lhs._deleted != rhs._deleted {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4040,7 +4272,7 @@ nonisolated extension ProtoSetObjectAccess: SwiftProtobuf.Message, SwiftProtobuf
 
 nonisolated extension ProtoRaiseFeatureVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaiseFeatureVersion"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}undo_window_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -4049,6 +4281,7 @@ nonisolated extension ProtoRaiseFeatureVersion: SwiftProtobuf.Message, SwiftProt
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularUInt32Field(value: &self.version) }()
+      case 2: try { try decoder.decodeSingularInt64Field(value: &self.undoWindowMs) }()
       default: break
       }
     }
@@ -4058,11 +4291,15 @@ nonisolated extension ProtoRaiseFeatureVersion: SwiftProtobuf.Message, SwiftProt
     if self.version != 0 {
       try visitor.visitSingularUInt32Field(value: self.version, fieldNumber: 1)
     }
+    if self.undoWindowMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.undoWindowMs, fieldNumber: 2)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoRaiseFeatureVersion, rhs: ProtoRaiseFeatureVersion) -> Bool {
     if lhs.version != rhs.version {return false}
+    if lhs.undoWindowMs != rhs.undoWindowMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -4238,7 +4475,7 @@ nonisolated extension ProtoCountUsage: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_feature_version\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{1}requester\0\u{4}\u{12}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0\u{3}set_consumers\0\u{3}put_watch\0\u{3}set_queue_limit\0\u{3}ack_changes\0\u{3}control_consumer\0\u{3}store_replica\0\u{4}\u{3}restore_bucket\0\u{4}\u{6}adopt_versions\0\u{3}save_census\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_feature_version\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{1}requester\0\u{4}\u{12}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0\u{3}set_consumers\0\u{3}put_watch\0\u{3}set_queue_limit\0\u{3}ack_changes\0\u{3}control_consumer\0\u{3}store_replica\0\u{4}\u{3}restore_bucket\0\u{4}\u{6}adopt_versions\0\u{3}save_census\0\u{4}\u{9}change_history\0\u{3}apply_undo\0\u{3}commit_copy\0")
 
   fileprivate class _StorageClass {
     var _id: Data = Data()
@@ -4832,6 +5069,45 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
             _storage._kind = .saveCensus(v)
           }
         }()
+        case 80: try {
+          var v: ProtoChangeHistory?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .changeHistory(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .changeHistory(v)
+          }
+        }()
+        case 81: try {
+          var v: ProtoApplyUndo?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .applyUndo(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .applyUndo(v)
+          }
+        }()
+        case 82: try {
+          var v: ProtoCommitCopy?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .commitCopy(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .commitCopy(v)
+          }
+        }()
         default: break
         }
       }
@@ -5031,6 +5307,18 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
         guard case .saveCensus(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 71)
       }()
+      case .changeHistory?: try {
+        guard case .changeHistory(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 80)
+      }()
+      case .applyUndo?: try {
+        guard case .applyUndo(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 81)
+      }()
+      case .commitCopy?: try {
+        guard case .commitCopy(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 82)
+      }()
       default: break
       }
     }
@@ -5109,7 +5397,7 @@ nonisolated extension ProtoDeleteOutcome: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeResult"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}head\0\u{3}deleted_count\0\u{3}forgotten_before_ms\0\u{1}findings\0\u{1}versioning\0\u{1}version\0\u{3}default_retention\0\u{1}outcomes\0\u{1}marker\0\u{3}null_sequence\0\u{3}is_lock_enabled\0\u{3}future_fence_s\0\u{2}\u{1a}restore\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}head\0\u{3}deleted_count\0\u{3}forgotten_before_ms\0\u{1}findings\0\u{1}versioning\0\u{1}version\0\u{3}default_retention\0\u{1}outcomes\0\u{1}marker\0\u{3}null_sequence\0\u{3}is_lock_enabled\0\u{3}future_fence_s\0\u{2}\u{1a}restore\0\u{1}purged\0")
 
   fileprivate class _StorageClass {
     var _failure: ProtoCatalogueFailure = .none
@@ -5127,6 +5415,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
     var _isLockEnabled: Bool = false
     var _restore: ProtoRestoreState? = nil
     var _futureFenceS: UInt32 = 0
+    var _purged: ProtoHistoryTotals? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -5152,6 +5441,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
       _isLockEnabled = source._isLockEnabled
       _restore = source._restore
       _futureFenceS = source._futureFenceS
+      _purged = source._purged
     }
   }
 
@@ -5185,6 +5475,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
         case 13: try { try decoder.decodeSingularBoolField(value: &_storage._isLockEnabled) }()
         case 14: try { try decoder.decodeSingularUInt32Field(value: &_storage._futureFenceS) }()
         case 40: try { try decoder.decodeSingularMessageField(value: &_storage._restore) }()
+        case 41: try { try decoder.decodeSingularMessageField(value: &_storage._purged) }()
         default: break
         }
       }
@@ -5242,6 +5533,9 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
       try { if let v = _storage._restore {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 40)
       } }()
+      try { if let v = _storage._purged {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 41)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -5266,6 +5560,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
         if _storage._isLockEnabled != rhs_storage._isLockEnabled {return false}
         if _storage._restore != rhs_storage._restore {return false}
         if _storage._futureFenceS != rhs_storage._futureFenceS {return false}
+        if _storage._purged != rhs_storage._purged {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -6720,7 +7015,7 @@ nonisolated extension ProtoPinList: SwiftProtobuf.Message, SwiftProtobuf._Messag
 
 nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeQuery"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_object\0\u{3}list_objects\0\u{3}get_upload\0\u{3}list_parts\0\u{3}read_parts\0\u{3}list_uploads\0\u{3}list_garbage\0\u{3}list_repairs\0\u{3}list_fences\0\u{1}usage\0\u{3}find_unreferenced\0\u{3}list_stale_uploads\0\u{3}list_pins\0\u{2}\u{7}walk\0\u{3}get_census\0\u{3}list_damaged\0\u{3}find_queued\0\u{3}get_bucket_usage\0\u{3}check_quota\0\u{3}get_bucket_settings\0\u{3}list_versions\0\u{4}\u{17}get_conversion_queue\0\u{3}walk_conversion\0\u{3}find_overrides\0\u{3}list_changed_keys\0\u{3}list_consumers\0\u{3}read_changes\0\u{3}get_consumer_document\0\u{3}get_replication_item\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_object\0\u{3}list_objects\0\u{3}get_upload\0\u{3}list_parts\0\u{3}read_parts\0\u{3}list_uploads\0\u{3}list_garbage\0\u{3}list_repairs\0\u{3}list_fences\0\u{1}usage\0\u{3}find_unreferenced\0\u{3}list_stale_uploads\0\u{3}list_pins\0\u{2}\u{7}walk\0\u{3}get_census\0\u{3}list_damaged\0\u{3}find_queued\0\u{3}get_bucket_usage\0\u{3}check_quota\0\u{3}get_bucket_settings\0\u{3}list_versions\0\u{4}\u{17}get_conversion_queue\0\u{3}walk_conversion\0\u{3}find_overrides\0\u{3}list_changed_keys\0\u{3}list_consumers\0\u{3}read_changes\0\u{3}get_consumer_document\0\u{3}get_replication_item\0\u{4}\u{17}get_history\0\u{3}list_histories\0\u{3}get_history_totals\0\u{3}list_removed\0\u{3}plan_undo\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -7105,6 +7400,66 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
           self.kind = .getReplicationItem(v)
         }
       }()
+      case 80: try {
+        var v: UInt64?
+        try decoder.decodeSingularFixed64Field(value: &v)
+        if let v = v {
+          if self.kind != nil {try decoder.handleConflictingOneOf()}
+          self.kind = .getHistory(v)
+        }
+      }()
+      case 81: try {
+        var v: ProtoListHistories?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .listHistories(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .listHistories(v)
+        }
+      }()
+      case 82: try {
+        var v: ProtoGetHistoryTotals?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .getHistoryTotals(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .getHistoryTotals(v)
+        }
+      }()
+      case 83: try {
+        var v: ProtoListRemoved?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .listRemoved(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .listRemoved(v)
+        }
+      }()
+      case 84: try {
+        var v: ProtoPlanUndo?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .planUndo(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .planUndo(v)
+        }
+      }()
       default: break
       }
     }
@@ -7232,6 +7587,26 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
       guard case .getReplicationItem(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 57)
     }()
+    case .getHistory?: try {
+      guard case .getHistory(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularFixed64Field(value: v, fieldNumber: 80)
+    }()
+    case .listHistories?: try {
+      guard case .listHistories(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 81)
+    }()
+    case .getHistoryTotals?: try {
+      guard case .getHistoryTotals(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 82)
+    }()
+    case .listRemoved?: try {
+      guard case .listRemoved(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 83)
+    }()
+    case .planUndo?: try {
+      guard case .planUndo(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 84)
+    }()
     case nil: break
     }
     try unknownFields.traverse(visitor: &visitor)
@@ -7246,7 +7621,7 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoRangeResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unreferenced\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{1}migration\0\u{2}\u{2}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{e}growth_bytes\0\u{4}\u{a}conversion_queue\0\u{3}conversion_page\0\u{1}overrides\0\u{3}changed_keys\0\u{1}consumers\0\u{1}changes\0\u{3}consumer_document\0\u{3}replication_item\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unreferenced\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{1}migration\0\u{2}\u{2}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{e}growth_bytes\0\u{4}\u{a}conversion_queue\0\u{3}conversion_page\0\u{1}overrides\0\u{3}changed_keys\0\u{1}consumers\0\u{1}changes\0\u{3}consumer_document\0\u{3}replication_item\0\u{2}\u{17}history\0\u{1}histories\0\u{3}history_totals\0\u{1}removed\0\u{3}undo_plan\0")
 
   fileprivate class _StorageClass {
     var _failure: ProtoCatalogueFailure = .none
@@ -7651,6 +8026,71 @@ nonisolated extension ProtoRangeResponse: SwiftProtobuf.Message, SwiftProtobuf._
             _storage._kind = .replicationItem(v)
           }
         }()
+        case 80: try {
+          var v: ProtoHistory?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .history(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .history(v)
+          }
+        }()
+        case 81: try {
+          var v: ProtoHistoryList?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .histories(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .histories(v)
+          }
+        }()
+        case 82: try {
+          var v: ProtoHistoryTotals?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .historyTotals(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .historyTotals(v)
+          }
+        }()
+        case 83: try {
+          var v: ProtoRemovedList?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .removed(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .removed(v)
+          }
+        }()
+        case 84: try {
+          var v: ProtoUndoPlan?
+          var hadOneofValue = false
+          if let current = _storage._kind {
+            hadOneofValue = true
+            if case .undoPlan(let m) = current {v = m}
+          }
+          try decoder.decodeSingularMessageField(value: &v)
+          if let v = v {
+            if hadOneofValue {try decoder.handleConflictingOneOf()}
+            _storage._kind = .undoPlan(v)
+          }
+        }()
         default: break
         }
       }
@@ -7796,6 +8236,26 @@ nonisolated extension ProtoRangeResponse: SwiftProtobuf.Message, SwiftProtobuf._
       case .replicationItem?: try {
         guard case .replicationItem(let v)? = _storage._kind else { preconditionFailure() }
         try visitor.visitSingularMessageField(value: v, fieldNumber: 57)
+      }()
+      case .history?: try {
+        guard case .history(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 80)
+      }()
+      case .histories?: try {
+        guard case .histories(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 81)
+      }()
+      case .historyTotals?: try {
+        guard case .historyTotals(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 82)
+      }()
+      case .removed?: try {
+        guard case .removed(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 83)
+      }()
+      case .undoPlan?: try {
+        guard case .undoPlan(let v)? = _storage._kind else { preconditionFailure() }
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 84)
       }()
       default: break
       }

@@ -141,6 +141,49 @@ package nonisolated enum ProtoNodeState: SwiftProtobuf.Enum, Swift.CaseIterable 
 
 }
 
+/// How urgently a disk needs the space that the undo history takes.
+package nonisolated enum ProtoSpacePressure: SwiftProtobuf.Enum, Swift.CaseIterable {
+  package typealias RawValue = Int
+  case none // = 0
+
+  /// less than a quarter is free
+  case short // = 1
+
+  /// it is about to refuse writes
+  case critical // = 2
+  case UNRECOGNIZED(Int)
+
+  package init() {
+    self = .none
+  }
+
+  package init?(rawValue: Int) {
+    switch rawValue {
+    case 0: self = .none
+    case 1: self = .short
+    case 2: self = .critical
+    default: self = .UNRECOGNIZED(rawValue)
+    }
+  }
+
+  package var rawValue: Int {
+    switch self {
+    case .none: return 0
+    case .short: return 1
+    case .critical: return 2
+    case .UNRECOGNIZED(let i): return i
+    }
+  }
+
+  // The compiler won't synthesize support with the UNRECOGNIZED case.
+  package static let allCases: [ProtoSpacePressure] = [
+    .none,
+    .short,
+    .critical,
+  ]
+
+}
+
 /// catalogue.propose. The range's leader answers when the command is applied.
 package nonisolated struct ProtoProposeRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -314,6 +357,12 @@ package nonisolated struct ProtoNodeLiveness: Sendable {
   /// what headers and whole pages add
   package var paddingPercent: UInt32 = 0
 
+  /// Both since release 0.5.0.
+  package var pressure: ProtoSpacePressure = .none
+
+  /// a coordinator: the undo history has chunks to give up for space
+  package var canEvictChunks: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -467,6 +516,26 @@ package nonisolated struct ProtoHeartbeatRequest: @unchecked Sendable {
   package var paddingPercent: UInt32 {
     get {_storage._paddingPercent}
     set {_uniqueStorage()._paddingPercent = newValue}
+  }
+
+  /// All of a coordinator, since release 0.5.0.
+  package var undoWindowMs: Int64 {
+    get {_storage._undoWindowMs ?? 0}
+    set {_uniqueStorage()._undoWindowMs = newValue}
+  }
+  /// Returns true if `undoWindowMs` has been explicitly set.
+  package var hasUndoWindowMs: Bool {_storage._undoWindowMs != nil}
+  /// Clears the value of `undoWindowMs`. Subsequent reads from it will return its default value.
+  package mutating func clearUndoWindowMs() {_uniqueStorage()._undoWindowMs = nil}
+
+  package var pressure: ProtoSpacePressure {
+    get {_storage._pressure}
+    set {_uniqueStorage()._pressure = newValue}
+  }
+
+  package var canEvictChunks: Bool {
+    get {_storage._canEvictChunks}
+    set {_uniqueStorage()._canEvictChunks = newValue}
   }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -897,6 +966,16 @@ package nonisolated struct ProtoGroupStatus: @unchecked Sendable {
   /// Clears the value of `comparing`. Subsequent reads from it will return its default value.
   package mutating func clearComparing() {_uniqueStorage()._comparing = nil}
 
+  /// as applied here; absent before feature version 6
+  package var history: ProtoHistoryTotals {
+    get {_storage._history ?? ProtoHistoryTotals()}
+    set {_uniqueStorage()._history = newValue}
+  }
+  /// Returns true if `history` has been explicitly set.
+  package var hasHistory: Bool {_storage._history != nil}
+  /// Clears the value of `history`. Subsequent reads from it will return its default value.
+  package mutating func clearHistory() {_uniqueStorage()._history = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1089,6 +1168,10 @@ nonisolated extension ProtoCatalogueStatus: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension ProtoNodeState: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0NODE_STATE_UNKNOWN\0\u{1}NODE_STATE_UP\0\u{1}NODE_STATE_SUSPECT\0\u{1}NODE_STATE_DOWN\0\u{1}NODE_STATE_STOPPED\0")
+}
+
+nonisolated extension ProtoSpacePressure: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0SPACE_PRESSURE_NONE\0\u{1}SPACE_PRESSURE_SHORT\0\u{1}SPACE_PRESSURE_CRITICAL\0")
 }
 
 nonisolated extension ProtoProposeRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -1367,7 +1450,7 @@ nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NodeLiveness"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}state\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_reported\0\u{3}is_behind\0\u{3}is_below_reserve\0\u{3}is_low_on_space\0\u{3}replicated_percent\0\u{3}padding_percent\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}state\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_reported\0\u{3}is_behind\0\u{3}is_below_reserve\0\u{3}is_low_on_space\0\u{3}replicated_percent\0\u{3}padding_percent\0\u{1}pressure\0\u{3}can_evict_chunks\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1386,6 +1469,8 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
       case 9: try { try decoder.decodeSingularBoolField(value: &self.isLowOnSpace) }()
       case 10: try { try decoder.decodeSingularUInt32Field(value: &self.replicatedPercent) }()
       case 11: try { try decoder.decodeSingularUInt32Field(value: &self.paddingPercent) }()
+      case 12: try { try decoder.decodeSingularEnumField(value: &self.pressure) }()
+      case 13: try { try decoder.decodeSingularBoolField(value: &self.canEvictChunks) }()
       default: break
       }
     }
@@ -1425,6 +1510,12 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.paddingPercent != 0 {
       try visitor.visitSingularUInt32Field(value: self.paddingPercent, fieldNumber: 11)
     }
+    if self.pressure != .none {
+      try visitor.visitSingularEnumField(value: self.pressure, fieldNumber: 12)
+    }
+    if self.canEvictChunks != false {
+      try visitor.visitSingularBoolField(value: self.canEvictChunks, fieldNumber: 13)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1440,6 +1531,8 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.isLowOnSpace != rhs.isLowOnSpace {return false}
     if lhs.replicatedPercent != rhs.replicatedPercent {return false}
     if lhs.paddingPercent != rhs.paddingPercent {return false}
+    if lhs.pressure != rhs.pressure {return false}
+    if lhs.canEvictChunks != rhs.canEvictChunks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1447,7 +1540,7 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeartbeatRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}cancels_drain\0\u{3}is_below_reserve\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0\u{2}\u{2}notes\0\u{3}file_system_free_bytes\0\u{3}replicated_percent\0\u{3}padding_percent\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}cancels_drain\0\u{3}is_below_reserve\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0\u{2}\u{2}notes\0\u{3}file_system_free_bytes\0\u{3}replicated_percent\0\u{3}padding_percent\0\u{3}undo_window_ms\0\u{1}pressure\0\u{3}can_evict_chunks\0")
 
   fileprivate class _StorageClass {
     var _node: ProtoNode? = nil
@@ -1473,6 +1566,9 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
     var _fileSystemFreeBytes: UInt64? = nil
     var _replicatedPercent: UInt32 = 0
     var _paddingPercent: UInt32 = 0
+    var _undoWindowMs: Int64? = nil
+    var _pressure: ProtoSpacePressure = .none
+    var _canEvictChunks: Bool = false
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1506,6 +1602,9 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
       _fileSystemFreeBytes = source._fileSystemFreeBytes
       _replicatedPercent = source._replicatedPercent
       _paddingPercent = source._paddingPercent
+      _undoWindowMs = source._undoWindowMs
+      _pressure = source._pressure
+      _canEvictChunks = source._canEvictChunks
     }
   }
 
@@ -1547,6 +1646,9 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
         case 22: try { try decoder.decodeSingularUInt64Field(value: &_storage._fileSystemFreeBytes) }()
         case 23: try { try decoder.decodeSingularUInt32Field(value: &_storage._replicatedPercent) }()
         case 24: try { try decoder.decodeSingularUInt32Field(value: &_storage._paddingPercent) }()
+        case 25: try { try decoder.decodeSingularInt64Field(value: &_storage._undoWindowMs) }()
+        case 26: try { try decoder.decodeSingularEnumField(value: &_storage._pressure) }()
+        case 27: try { try decoder.decodeSingularBoolField(value: &_storage._canEvictChunks) }()
         default: break
         }
       }
@@ -1628,6 +1730,15 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
       if _storage._paddingPercent != 0 {
         try visitor.visitSingularUInt32Field(value: _storage._paddingPercent, fieldNumber: 24)
       }
+      try { if let v = _storage._undoWindowMs {
+        try visitor.visitSingularInt64Field(value: v, fieldNumber: 25)
+      } }()
+      if _storage._pressure != .none {
+        try visitor.visitSingularEnumField(value: _storage._pressure, fieldNumber: 26)
+      }
+      if _storage._canEvictChunks != false {
+        try visitor.visitSingularBoolField(value: _storage._canEvictChunks, fieldNumber: 27)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1660,6 +1771,9 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
         if _storage._fileSystemFreeBytes != rhs_storage._fileSystemFreeBytes {return false}
         if _storage._replicatedPercent != rhs_storage._replicatedPercent {return false}
         if _storage._paddingPercent != rhs_storage._paddingPercent {return false}
+        if _storage._undoWindowMs != rhs_storage._undoWindowMs {return false}
+        if _storage._pressure != rhs_storage._pressure {return false}
+        if _storage._canEvictChunks != rhs_storage._canEvictChunks {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -2198,7 +2312,7 @@ nonisolated extension ProtoStatusRequest: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GroupStatus"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}leader\0\u{1}term\0\u{3}commit_index\0\u{3}applied_index\0\u{1}voters\0\u{1}learners\0\u{3}log_first_index\0\u{3}missing_copies\0\u{3}missing_s\0\u{1}census\0\u{3}object_count\0\u{3}object_bytes\0\u{1}shortfalls\0\u{1}comparison\0\u{4}\u{2}fence_ahead_s\0\u{1}damage\0\u{1}comparing\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}leader\0\u{1}term\0\u{3}commit_index\0\u{3}applied_index\0\u{1}voters\0\u{1}learners\0\u{3}log_first_index\0\u{3}missing_copies\0\u{3}missing_s\0\u{1}census\0\u{3}object_count\0\u{3}object_bytes\0\u{1}shortfalls\0\u{1}comparison\0\u{4}\u{2}fence_ahead_s\0\u{1}damage\0\u{1}comparing\0\u{1}history\0")
 
   fileprivate class _StorageClass {
     var _range: UInt32 = 0
@@ -2219,6 +2333,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
     var _fenceAheadS: UInt32 = 0
     var _damage: String = String()
     var _comparing: ProtoComparisonProgress? = nil
+    var _history: ProtoHistoryTotals? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2247,6 +2362,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
       _fenceAheadS = source._fenceAheadS
       _damage = source._damage
       _comparing = source._comparing
+      _history = source._history
     }
   }
 
@@ -2283,6 +2399,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
         case 17: try { try decoder.decodeSingularUInt32Field(value: &_storage._fenceAheadS) }()
         case 18: try { try decoder.decodeSingularStringField(value: &_storage._damage) }()
         case 19: try { try decoder.decodeSingularMessageField(value: &_storage._comparing) }()
+        case 20: try { try decoder.decodeSingularMessageField(value: &_storage._history) }()
         default: break
         }
       }
@@ -2349,6 +2466,9 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
       try { if let v = _storage._comparing {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 19)
       } }()
+      try { if let v = _storage._history {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 20)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2376,6 +2496,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
         if _storage._fenceAheadS != rhs_storage._fenceAheadS {return false}
         if _storage._damage != rhs_storage._damage {return false}
         if _storage._comparing != rhs_storage._comparing {return false}
+        if _storage._history != rhs_storage._history {return false}
         return true
       }
       if !storagesAreEqual {return false}

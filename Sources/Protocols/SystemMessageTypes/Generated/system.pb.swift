@@ -834,6 +834,22 @@ package nonisolated struct ProtoSettings: @unchecked Sendable {
   /// Clears the value of `restore`. Subsequent reads from it will return its default value.
   package mutating func clearRestore() {_uniqueStorage()._restore = nil}
 
+  /// Both since feature version 6.
+  package var undoWindowMs: Int64 {
+    get {_storage._undoWindowMs}
+    set {_uniqueStorage()._undoWindowMs = newValue}
+  }
+
+  /// the coordinators' UNDO_WINDOW that was applied last
+  package var configuredUndoWindowMs: Int64 {
+    get {_storage._configuredUndoWindowMs ?? 0}
+    set {_uniqueStorage()._configuredUndoWindowMs = newValue}
+  }
+  /// Returns true if `configuredUndoWindowMs` has been explicitly set.
+  package var hasConfiguredUndoWindowMs: Bool {_storage._configuredUndoWindowMs != nil}
+  /// Clears the value of `configuredUndoWindowMs`. Subsequent reads from it will return its default value.
+  package mutating func clearConfiguredUndoWindowMs() {_uniqueStorage()._configuredUndoWindowMs = nil}
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1648,6 +1664,22 @@ package nonisolated struct ProtoSetRepairDelay: Sendable {
   package init() {}
 }
 
+/// Since feature version 6.
+package nonisolated struct ProtoSetUndoWindow: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var windowMs: Int64 = 0
+
+  /// the coordinators' setting changed to this value
+  package var isConfigured: Bool = false
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 /// Sets the target that the map is widened to. No effect if that is the factor or the target already.
 /// PRECONDITION_FAILED if it is lower, or if fewer storage nodes are members.
 package nonisolated struct ProtoRaiseReplication: Sendable {
@@ -2450,6 +2482,14 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     set {kind = .renewTarget(newValue)}
   }
 
+  package var setUndoWindow: ProtoSetUndoWindow {
+    get {
+      if case .setUndoWindow(let v)? = kind {return v}
+      return ProtoSetUndoWindow()
+    }
+    set {kind = .setUndoWindow(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Kind: Equatable, Sendable {
@@ -2511,6 +2551,7 @@ package nonisolated struct ProtoSystemCommand: Sendable {
     case deleteTarget(ProtoDeleteTargetByName)
     case acquireTarget(ProtoAcquireTarget)
     case renewTarget(ProtoRenewTarget)
+    case setUndoWindow(ProtoSetUndoWindow)
 
   }
 
@@ -3996,7 +4037,7 @@ nonisolated extension ProtoRangeBounds: SwiftProtobuf.Message, SwiftProtobuf._Me
 
 nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Settings"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0\u{3}target_replication_factor\0\u{3}replication_epoch\0\u{3}erasure_profile\0\u{3}initial_erasure_coding\0\u{3}is_erasure_fixed\0\u{4}\u{1d}built_in_limits\0\u{1}restore\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0\u{3}target_replication_factor\0\u{3}replication_epoch\0\u{3}erasure_profile\0\u{3}initial_erasure_coding\0\u{3}is_erasure_fixed\0\u{4}\u{1d}built_in_limits\0\u{1}restore\0\u{3}undo_window_ms\0\u{3}configured_undo_window_ms\0")
 
   fileprivate class _StorageClass {
     var _replicationFactor: UInt32 = 0
@@ -4012,6 +4053,8 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
     var _isErasureFixed: Bool = false
     var _builtInLimits: ProtoAccountLimits? = nil
     var _restore: ProtoClusterRestore? = nil
+    var _undoWindowMs: Int64 = 0
+    var _configuredUndoWindowMs: Int64? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -4035,6 +4078,8 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
       _isErasureFixed = source._isErasureFixed
       _builtInLimits = source._builtInLimits
       _restore = source._restore
+      _undoWindowMs = source._undoWindowMs
+      _configuredUndoWindowMs = source._configuredUndoWindowMs
     }
   }
 
@@ -4066,6 +4111,8 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
         case 11: try { try decoder.decodeSingularBoolField(value: &_storage._isErasureFixed) }()
         case 40: try { try decoder.decodeSingularMessageField(value: &_storage._builtInLimits) }()
         case 41: try { try decoder.decodeSingularMessageField(value: &_storage._restore) }()
+        case 42: try { try decoder.decodeSingularInt64Field(value: &_storage._undoWindowMs) }()
+        case 43: try { try decoder.decodeSingularInt64Field(value: &_storage._configuredUndoWindowMs) }()
         default: break
         }
       }
@@ -4117,6 +4164,12 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
       try { if let v = _storage._restore {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 41)
       } }()
+      if _storage._undoWindowMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._undoWindowMs, fieldNumber: 42)
+      }
+      try { if let v = _storage._configuredUndoWindowMs {
+        try visitor.visitSingularInt64Field(value: v, fieldNumber: 43)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -4139,6 +4192,8 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
         if _storage._isErasureFixed != rhs_storage._isErasureFixed {return false}
         if _storage._builtInLimits != rhs_storage._builtInLimits {return false}
         if _storage._restore != rhs_storage._restore {return false}
+        if _storage._undoWindowMs != rhs_storage._undoWindowMs {return false}
+        if _storage._configuredUndoWindowMs != rhs_storage._configuredUndoWindowMs {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -5700,6 +5755,41 @@ nonisolated extension ProtoSetRepairDelay: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
+nonisolated extension ProtoSetUndoWindow: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".SetUndoWindow"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}window_ms\0\u{3}is_configured\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularInt64Field(value: &self.windowMs) }()
+      case 2: try { try decoder.decodeSingularBoolField(value: &self.isConfigured) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.windowMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.windowMs, fieldNumber: 1)
+    }
+    if self.isConfigured != false {
+      try visitor.visitSingularBoolField(value: self.isConfigured, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: ProtoSetUndoWindow, rhs: ProtoSetUndoWindow) -> Bool {
+    if lhs.windowMs != rhs.windowMs {return false}
+    if lhs.isConfigured != rhs.isConfigured {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension ProtoRaiseReplication: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaiseReplication"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}factor\0\u{3}may_lower\0")
@@ -6403,7 +6493,7 @@ nonisolated extension ProtoChangeRestore: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_feature_version\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{3}put_migration\0\u{3}acquire_migration\0\u{3}record_migration\0\u{3}mark_migration_bucket\0\u{3}put_target\0\u{3}delete_target\0\u{3}acquire_target\0\u{3}renew_target\0\u{4}\u{2}change_restore\0\u{c}\u{17}\u{1}")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_feature_version\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{3}put_migration\0\u{3}acquire_migration\0\u{3}record_migration\0\u{3}mark_migration_bucket\0\u{3}put_target\0\u{3}delete_target\0\u{3}acquire_target\0\u{3}renew_target\0\u{4}\u{2}change_restore\0\u{3}set_undo_window\0\u{c}\u{17}\u{1}")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -7024,6 +7114,19 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
           self.kind = .changeRestore(v)
         }
       }()
+      case 61: try {
+        var v: ProtoSetUndoWindow?
+        var hadOneofValue = false
+        if let current = self.kind {
+          hadOneofValue = true
+          if case .setUndoWindow(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.kind = .setUndoWindow(v)
+        }
+      }()
       default: break
       }
     }
@@ -7228,6 +7331,10 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
     case .changeRestore?: try {
       guard case .changeRestore(let v)? = self.kind else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 60)
+    }()
+    case .setUndoWindow?: try {
+      guard case .setUndoWindow(let v)? = self.kind else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 61)
     }()
     case nil: break
     }

@@ -18,7 +18,7 @@ extension ImportService {
             .damaged
             found += page.objects.filter {
                 $0.address.bucket == bucket.rawValue && $0.address.upload.isEmpty
-                    && $0.damage.isUnreadable
+                    && $0.address.removed == 0 && $0.damage.isUnreadable
             }
             guard page.hasNext, page.next.bucket == bucket.rawValue else { return found }
             query.after = page.next
