@@ -184,7 +184,8 @@ package struct BodyWriter: Sendable {
                         bytes: pieceBytes, from: began, to: writing.clocks.monotonic)
                     let plainBytes = min(left, pace.chunkBytes)
                     let bodyBytes = pieces.length ?? 0
-                    try series.begin(index: chunk, plainBytes: plainBytes, bodyBytes: bodyBytes)
+                    try await series.begin(
+                        index: chunk, plainBytes: plainBytes, bodyBytes: bodyBytes)
                     remaining = plainBytes
                 }
                 remaining = remaining.map { $0 - pieceBytes }

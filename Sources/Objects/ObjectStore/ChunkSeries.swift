@@ -29,8 +29,9 @@ struct ChunkSeries {
     /// - Parameters:
     ///   - index: The chunk's position in the body.
     ///   - bodyBytes: The length of the whole body; 0 if it is not known yet.
-    mutating func begin(index: Int, plainBytes: Int, bodyBytes: Int) throws {
+    mutating func begin(index: Int, plainBytes: Int, bodyBytes: Int) async throws {
         precondition(current == nil)
+        try await writing.waitForEviction()
         owner.chunk = index
         owner.chunkBytes = plainBytes
         owner.bodyBytes = bodyBytes

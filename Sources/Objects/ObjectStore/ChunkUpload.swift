@@ -23,6 +23,15 @@ struct ChunkWriteContext: Sendable {
             && PartitionChoice.choose(snapshot, avoiding: [], random: &random) == nil
     }
 
+    /// Waits while the cluster is full and the undo history is giving up space, so that the history
+    /// does not make a write fail.
+    func waitForEviction() async throws {
+        for _ in 0..<ObjectStoreLimits.evictionPollsMax {
+            guard cluster.snapshot.canEvictChunks, isClusterFull else { return }
+            try await clocks.sleep(for: ObjectStoreLimits.fullReportPause)
+        }
+    }
+
     /// Deletes chunks that will never be referenced, with the requests batched per node.
     func discard(_ unreferenced: [(id: ChunkID, nodes: [NodeID])]) {
         var byNode: [NodeID: [ChunkID]] = [:]
@@ -215,7 +224,11 @@ struct ChunkUpload {
                     "no write quorum for a chunk after \(attempts) attempts: \(reason)")
             }
             attempts += 1
+            if writing.cluster.snapshot.canEvictChunks, !fanOut.fullNodes.isEmpty {
+                try await waitForFullReports()
+            }
             discard()
+            try await writing.waitForEviction()
             var layout = layout
             // The last attempt needs only a write quorum of copies.
             if attempts == ObjectStoreLimits.chunkAttemptsMax, case .preferring = layout {
@@ -242,14 +255,18 @@ struct ChunkUpload {
     /// their next heartbeats, which show whether the whole cluster is full. The error then agrees
     /// with `dstnode status`.
     private func failure(_ reason: String) async throws -> ObjectStoreError {
+        guard !fanOut.fullNodes.isEmpty else { return .slowDown(.other(reason)) }
+        try await waitForFullReports()
+        return .slowDown(writing.isClusterFull ? .clusterFull : .other(reason))
+    }
+
+    private func waitForFullReports() async throws {
         let full = fanOut.fullNodes
-        guard !full.isEmpty else { return .slowDown(.other(reason)) }
         for _ in 0..<ObjectStoreLimits.fullReportPollsMax {
             let health = writing.cluster.snapshot.health
             guard full.contains(where: { health[$0]?.acceptsWrites == true }) else { break }
             try await writing.clocks.sleep(for: ObjectStoreLimits.fullReportPause)
         }
-        return .slowDown(writing.isClusterFull ? .clusterFull : .other(reason))
     }
 
     /// Cancels the write and deletes the copies of a chunk that will never be referenced.

@@ -106,6 +106,10 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
     /// Whether chunks of ``StripeLayout/smallChunkBytes`` are erasure-coded: since feature version
     /// 5.
     package var codesSmallChunks = false
+    /// The undo history has chunks to give up, so full storage nodes will soon have space again.
+    package var canEvictChunks = false
+    /// By name, without the built-in user.
+    package var users: [String: ProtoUser] = [:]
 
     package init(
         epoch: Epoch, replicationFactor: Int, partitions: [PartitionPlace],

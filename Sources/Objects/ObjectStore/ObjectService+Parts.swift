@@ -53,7 +53,7 @@ extension ObjectService {
     /// The catalogue lists a key's uploads by id and S3 requires them by age, so an id begins with
     /// the time: 48 bits of milliseconds, a 16-bit counter within the millisecond, then 64 random
     /// bits.
-    private func nextUploadID() -> UploadID {
+    func nextUploadID() -> UploadID {
         let now = UInt64(clamping: clocks.wall.milliseconds) << 16
         let high = shared.lastUpload.withLock { last in
             last = max(last &+ 1, now)

@@ -52,6 +52,12 @@ package enum ObjectStoreLimits {
     /// How often, and with what pause, a refused write polls for a full node's next heartbeat.
     static let fullReportPollsMax = 30
     static let fullReportPause = Duration.milliseconds(100)
+    /// Pauses of that length for which a write waits while the undo history gives up space.
+    static let evictionPollsMax = 200
+    /// A command of an undo ends with the step that reaches this size.
+    static let undoCommandBytes = 512 << 10
+    /// An undo aborts the hidden upload of an earlier run that began this long ago.
+    static let undoUploadMilliseconds: Int64 = 60 * 60 * 1000
     /// The most concurrent queries of one usage measurement.
     static let usageQueriesMax = 16
     /// The size of one delete command's targets, so that the command fits a log entry of 1 MiB.

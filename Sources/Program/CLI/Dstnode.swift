@@ -44,7 +44,7 @@ struct Dstnode: AsyncParsableCommand {
             CommandGroup(
                 name: "Backup and recovery",
                 subcommands: [
-                    BackupCommand.self, RestoreCommand.self, RecoverCommand.self,
+                    UndoCommand.self, BackupCommand.self, RestoreCommand.self, RecoverCommand.self,
                     SalvageCommand.self, HoldCommand.self,
                 ]),
             CommandGroup(

@@ -29,6 +29,7 @@ package struct AdminRoutes: Sendable {
     package let repair = RepairRoutes()
     package let erasure = ErasureRoutes()
     package let hold = HoldRoutes()
+    package let undo = UndoRoutes()
     package let backups = BackupRoutes()
     package let restore = RestoreRoutes()
     package let salvage = SalvageRoutes()

@@ -126,6 +126,8 @@ package struct DamagedObject: Codable, Sendable, Equatable {
     package var versionId: String?
     /// Only of a multipart upload in progress.
     package var uploadId: String?
+    /// `true`: a removed version in the undo history. `dstnode undo purge` drops it.
+    package var isRemoved: Bool?
     /// One damaged part; others may be damaged too.
     package var part: UInt32?
     /// `noCopy`, `unavailable`, `corrupt`, `undecryptable`, `tombstone`, `badCopy` or `missingKey`.

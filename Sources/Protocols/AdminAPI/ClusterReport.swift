@@ -130,7 +130,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
         package var usedBytes: UInt64
         package var freeBytes: UInt64
         /// An estimate of how many more bytes of objects fit, with all their copies or, under the
-        /// cluster's erasure profile, fragments.
+        /// cluster's erasure profile, fragments. The undo history counts as free, except during a
+        /// hold.
         package var usableBytes: UInt64
 
         package init(usedBytes: UInt64, freeBytes: UInt64, usableBytes: UInt64) {
@@ -217,6 +218,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var targets: [TargetStatus]?
     /// The last comparison of the catalogue with the storage nodes; `nil` if none is known.
     package var census: CensusReport?
+    /// `nil` before feature version 6, and unless every data range has reported.
+    package var undo: UndoStatus?
     /// `nil`: no hold is set.
     package var hold: HoldReport?
     /// `nil` while no leader responds.

@@ -36,6 +36,8 @@ package struct ClusterSettings: Codable, Sendable, Equatable {
     package var blockPublicAccess: Bool
     /// The ownership controls of new buckets, or `none`. Release 0.2.0 does not report it.
     package var defaultObjectOwnership: String?
+    /// 0: off. Absent before feature version 6.
+    package var undoWindowMilliseconds: Int64?
     /// The coordinators that are up and report their setting.
     package var coordinators: [Coordinator]
 

@@ -99,6 +99,7 @@ extension AdminRouter {
                 fingerprint: { context.pool.authorityFingerprint }),
             AdminNodes(context: context),
             AdminHold(context: context), AdminUpgrade(context: context),
+            AdminUndo(context: context),
             AdminRestore(context: context, keys: keys),
             AdminSalvage(context: context, salvage: jobs.salvage),
             AdminBackups(context: context, backups: jobs.backups, starter: jobs.backupStarter),

@@ -22,6 +22,8 @@ package struct AuditedRequest {
     var isForced = false
     /// Whether it creates an access key for the user in ``resource``.
     var createsUserKey: Bool = false
+    /// Whether it lists the undo history, which is recorded although it is a read.
+    var readsHistory: Bool = false
     /// Only if no operation could be derived from it.
     var path: String?
 
@@ -70,6 +72,7 @@ package struct AuditedRequest {
         resource = request.resource
         isForced = request.isForced
         createsUserKey = request.matches(adminAPI.users.createKey)
+        readsHistory = request.matches(adminAPI.undo.buckets) || request.matches(adminAPI.undo.list)
     }
 
     /// The access key that a request names, even if the rest of its signature is malformed.

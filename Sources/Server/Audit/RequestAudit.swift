@@ -90,7 +90,9 @@ package final class RequestAudit {
     }
 
     private var isRecorded: Bool {
-        !isRefusedForSpace && (isDenied || isWrite || log.configuration.includesReads)
+        !isRefusedForSpace
+            && (isDenied || isWrite || record.request.readsHistory
+                || log.configuration.includesReads)
     }
 
     private var isClientGone: Bool { Task.isCancelled || !exchange.channel.isActive }

@@ -70,7 +70,7 @@ class Audit:
 
     def _table(self, file, name):
         """As the replica has it that is furthest."""
-        return max(self.replicas[file].values(), key=_applied)[name]
+        return max(self.replicas[file].values(), key=_applied).get(name, [])
 
     @property
     def ranges(self):
@@ -81,11 +81,11 @@ class Audit:
         return {_id(key) for file in self.ranges for (key,) in self._table(file, "named")}
 
     def unowned(self):
-        """Those of them whose id is in no row of an object, an upload or garbage."""
+        """Those of them whose id is in no row of an object, an upload, the undo history or garbage."""
         for file in self.ranges:
             cells = [
                 cell
-                for table in ("heads", "versions", "bodies", "parts", "garbage")
+                for table in ("heads", "versions", "bodies", "parts", "garbage", "removed")
                 for row in self._table(file, table)
                 for cell in row
                 if isinstance(cell, bytes)

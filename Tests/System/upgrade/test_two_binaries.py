@@ -33,6 +33,7 @@ from minio_rights import ALL, deny, document, send
 from raw_s3 import RawS3
 from takeover_case import contents
 from targets import add_target, subscribe
+from undo_case import instant, undo
 from writers import Writers, verify
 
 NEW = DSTNODE
@@ -565,6 +566,33 @@ class OneMachine(UpgradeCase):
         for binary in (OLD, NEW):
             report = subprocess.check_output([binary, "backup", "verify", target], env=environment, text=True, timeout=120)
             self.assertIn("every block", report)
+
+
+class UndoAfterUpgrade(UpgradeCase):
+    def test_off_until_told(self):
+        cluster = self.cluster = AllInOneCluster("undo-upgrade", METADATA_RANGES=1)
+        self.addCleanup(cluster.close)
+        (node,), objects = cluster.nodes, {"small": b"x", "large": content("large", 20 * KIB)}
+        node.command = [OLD, "start"]
+        s3 = cluster.start().s3()
+        s3.create_bucket(Bucket="old")
+        for key, body in objects.items():
+            s3.put_object(Bucket="old", Key=key, Body=body)
+        self.restart(node, NEW)
+        self.assertIn("feature version 6", undo(cluster, "list", code=1))
+        self.assertIn("feature version 6", cluster.dstnode("settings", "set", "UNDO_WINDOW", "1h").stderr)
+        wait_until("the upgrade is finalized", lambda: cluster.dstnode("upgrade", "finalize").returncode == 0)
+        self.assertIn("Undo is off", undo(cluster, "restore", "old", "--since", "1h", code=1))
+        too_early = instant()
+        node.environment["UNDO_WINDOW"] = "1h"
+        self.restart(node, NEW)
+        wait_until("the window", lambda: undo(cluster, "list", "old")["bucket"]["windowMilliseconds"] == 3_600_000)
+        at = instant()
+        s3.delete_object(Bucket="old", Key="large")
+        s3.put_object(Bucket="old", Key="small", Body=b"new")
+        self.assertIn("complete only since", undo(cluster, "rewind", "old", "--at", too_early, code=1))
+        undo(cluster, "rewind", "old", "--at", at)
+        self.assertEqual(contents(s3, "old"), objects)
 
 
 @unittest.skipUnless(HAS_VERSION_4, "needs a release with complete backups")

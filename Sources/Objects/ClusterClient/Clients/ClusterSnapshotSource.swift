@@ -78,6 +78,10 @@ package final class ClusterSnapshotSource: CatalogueLoadClient {
         new.snapshot.hasStorageClasses = cluster.featureVersion >= FeatureVersion.integrity
         new.snapshot.codesSmallChunks = cluster.featureVersion >= FeatureVersion.integrity
         new.snapshot.health = health(cluster)
+        new.snapshot.users = cluster.users
+        new.snapshot.canEvictChunks = cluster.liveness.values.contains {
+            $0.isConfirmedUp && $0.canEvictChunks
+        }
         // A leader of release 0.1.0 reports no feature version.
         new.rangeStarts = cluster.featureVersion == 0 ? [] : cluster.ranges.map(\.startBucket)
         new.isCoordinatorLowOnSpace = cluster.nodes.values.contains(

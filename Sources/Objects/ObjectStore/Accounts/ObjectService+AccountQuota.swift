@@ -23,6 +23,28 @@ extension ObjectService {
         }
     }
 
+    /// Runs several writes, if all of their bytes fit the quota.
+    ///
+    /// - Returns: `nil` if they may not fit; `body` has not run then.
+    func ifAccountHasSpace<Value>(
+        forBytes bytes: Int, in bucket: BucketInfo, _ body: () async throws -> Value
+    ) async throws -> Value? {
+        guard let account = accountQuotas.owner(of: bucket, for: caller) else {
+            return try await body()
+        }
+        let verdict = try await account.meter.admit(
+            bytes, quota: account.quota, measure: measure(account))
+        guard verdict == .fits else { return nil }
+        do {
+            let value = try await body()
+            await account.meter.settle(bytes)
+            return value
+        } catch {
+            await account.meter.settle(bytes)
+            throw error
+        }
+    }
+
     /// Rejects a write that would exceed the quota, before its body is read. Reserves nothing.
     ///
     /// - Parameter growth: The write's size, less that of the data that it replaces.
@@ -88,6 +110,10 @@ extension ProtoCheckQuota {
             bucket = put.version.bucket
             key = put.version.key
             size = put.version.head.size
+        case .commitCopy(let put):
+            (bucket, key, size) = (put.bucket, put.step.key, put.step.head.size)
+        case .applyUndo(let undo) where undo.steps.count == 1:
+            (bucket, key, size) = (undo.bucket, undo.steps[0].key, undo.steps[0].head.size)
         case .putPart(let put):
             bucket = put.bucket
             key = put.key

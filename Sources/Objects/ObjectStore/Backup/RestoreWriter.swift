@@ -79,6 +79,7 @@ package struct RestoreWriter: Sendable {
         guard (1...Limits.chunkBytesMax).contains(Int(chunk.plainBytes)),
             chunk.ciphertext.count == Limits.encryptedBytes(ofPlain: Int(chunk.plainBytes))
         else { throw ObjectStoreError.invalidRequest("A chunk does not have its recorded length.") }
+        try await objects.writer.writing.waitForEviction()
         var upload = try ChunkUpload(
             objects.writer.writing, encryptedBytes: chunk.ciphertext.count,
             owner: try owner(of: chunk, in: bucket).encrypted(

@@ -93,7 +93,7 @@ enum HoldText {
         let lost = hold.cause == "operator" ? "" : ", including lost writes that were not salvaged"
         return """
             the hold is released; the cluster now deletes:
-              chunks of deleted and overwritten objects, after GARBAGE_GRACE
+              chunks of deleted and overwritten objects, after UNDO_WINDOW and GARBAGE_GRACE
               unreferenced chunks older than SWEEP_AGE\(lost)
               multipart uploads idle for longer than STALE_UPLOADS_EXPIRY
               versions and uploads that lifecycle rules expire

@@ -25,8 +25,9 @@ struct SettingsCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "set", abstract: "Change a cluster-wide setting without a restart.",
             discussion: """
-                REPAIR_DELAY stays until it is set again, or until all coordinators are restarted \
-                with a value that differs from their previous one. While BLOCK_PUBLIC_ACCESS is \
+                REPAIR_DELAY and UNDO_WINDOW stay until they are set again, or until all \
+                coordinators are restarted with a value that differs from their previous one. A \
+                shorter UNDO_WINDOW drops what is older at once. While BLOCK_PUBLIC_ACCESS is \
                 true, no ACL or policy makes anything public. DEFAULT_OBJECT_OWNERSHIP is for \
                 new buckets: BucketOwnerEnforced (ACLs disabled), BucketOwnerPreferred, \
                 ObjectWriter or none.
@@ -37,12 +38,16 @@ struct SettingsCommand: AsyncParsableCommand {
                 """)
 
         @Argument(
-            help:
-                "REPLICATION_FACTOR, REPAIR_DELAY, BLOCK_PUBLIC_ACCESS or DEFAULT_OBJECT_OWNERSHIP."
-        )
+            help: """
+                REPLICATION_FACTOR, REPAIR_DELAY, UNDO_WINDOW, BLOCK_PUBLIC_ACCESS or \
+                DEFAULT_OBJECT_OWNERSHIP.
+                """)
         var name: String
         @Argument(
-            help: "1 to 8; a duration from 10s to 7d, such as 30m; true or false; or an ownership.")
+            help: """
+                In that order: 1 to 8; a duration from 10s to 7d, such as 30m; a duration up to \
+                365d, or off; true or false; an ownership.
+                """)
         var value: String
         @Option(help: "How long to wait for the copies of REPLICATION_FACTOR; 0s only starts.")
         var wait: DurationOption = "1h"
@@ -86,6 +91,11 @@ enum SettingsText {
         ])
         table.append(["METADATA_RANGES", "\(settings.metadataRanges)", fixed])
         table.append(["REPAIR_DELAY", format(delay), "dstnode settings set REPAIR_DELAY VALUE"])
+        if let window = settings.undoWindowMilliseconds {
+            table.append([
+                "UNDO_WINDOW", UndoWindow.format(window), "dstnode settings set UNDO_WINDOW VALUE",
+            ])
+        }
         table.append([
             "BLOCK_PUBLIC_ACCESS", "\(settings.blockPublicAccess)",
             "dstnode settings set BLOCK_PUBLIC_ACCESS VALUE",

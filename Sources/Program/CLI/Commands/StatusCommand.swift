@@ -102,6 +102,7 @@ enum StatusText {
                 "free space: \(size(space.freeBytes)) raw, about \(size(space.usableBytes)) for "
                     + "objects")
         }
+        if let undo = report.undo { lines.append("undo: " + UndoText.summary(of: undo)) }
         if let erasure = report.erasure { lines.append(line(of: erasure).printable) }
         if let tolerated = report.failuresTolerated {
             let coordinators = failures(tolerated.coordinators, exceeded: "no quorum")

@@ -40,6 +40,7 @@ struct StatusSummary {
         }
         var lines = [verdict] + shown.map { "  " + $0 }
         lines += ["Space:       " + space, "Redundancy:  " + redundancy]
+        if let undo = report.undo { lines.append("Undo:        " + UndoText.summary(of: undo)) }
         lines += steps.enumerated().map { ($0 == 0 ? "Next:        " : "             ") + $1 }
         return lines.map(\.printable).joined(separator: "\n")
     }

@@ -17,7 +17,8 @@ struct DevCommand: AsyncParsableCommand {
             State is kept in --home: data, generated secrets, client.env for stock S3 clients. \
             DST_GATEWAY_PORTS (9000,9001), DST_NODE_PORTS (9010,9011,…,9017) and DST_CAPACITY \
             (20GB for each storage node) change the defaults; REPAIR_DELAY, GARBAGE_GRACE, \
-            SWEEP_AGE, STALE_UPLOADS_EXPIRY, LIFECYCLE_DAY, LIFECYCLE_RATE, METADATA_RANGES, \
+            UNDO_WINDOW, SWEEP_AGE, STALE_UPLOADS_EXPIRY, LIFECYCLE_DAY, LIFECYCLE_RATE, \
+            METADATA_RANGES, \
             LOG_LEVEL, LOG_FORMAT, AUDIT_LOG, AUDIT_READS, METRICS_TOKEN, TRUSTED_PROXIES, \
             S3_ALLOW_SIGV2, CONSOLE, DEFAULT_BUCKETS, ERASURE_CODING, SSE_C_ALLOW_HTTP (here true \
             by default) and the TLS_ settings are passed to all nodes.
@@ -31,7 +32,7 @@ struct DevCommand: AsyncParsableCommand {
         .http.metricsToken, .http.trustedProxies, .http.tlsCertFile, .http.tlsKeyFile,
         .http.tlsRequired, .http.tlsCAFile, .s3.websiteDomain, .data.lifecycleDay,
         .data.lifecycleRate, .http.customerKeysOverHTTP, .http.console, .s3.defaultBuckets,
-        .node.erasureCoding, .keys.vaultURL, .keys.vaultToken, .keys.vaultMount,
+        .node.erasureCoding, .keys.vaultURL, .keys.vaultToken, .keys.vaultMount, .data.undoWindow,
         .keys.vaultNamespace, .keys.vaultCAFile, .keys.kmsDefaultKey, .keys.kmsCacheTTL,
         .http.signatureV2,
     ]

@@ -30,6 +30,10 @@ package enum AdminAction: String, CaseIterable, Sendable {
 
     case deleteBackup = "DeleteBackup"
     case disableAccess = "DisableAccess"
+    /// Lists what was removed from any bucket, and restores or rewinds a bucket in place.
+    case undoChanges = "UndoChanges"
+    /// Destroys removed versions, or sets how long a bucket keeps them.
+    case purgeHistory = "PurgeHistory"
 
     // These have MinIO's names, which the policies of earlier releases can already contain.
     case prometheus = "Prometheus"
@@ -44,7 +48,7 @@ package enum AdminAction: String, CaseIterable, Sendable {
     /// What an administrator must be allowed. Actions that were added later are not required, so
     /// that an upgrade demotes no principal whose policy lists the others.
     package static let ofAdministrator: [AdminAction] = allCases.filter {
-        ![.prometheus, .serviceRestart, .serverTrace].contains($0)
+        ![.prometheus, .serviceRestart, .serverTrace, .undoChanges, .purgeHistory].contains($0)
     }
 
     package var name: String { "admin:" + rawValue }

@@ -40,7 +40,7 @@ struct AdminFsck: AdminHandlers {
     private func damaged(_ request: FsckCursor) async throws -> DamagedPage {
         let (range, after): (RangeID, ProtoBodyAddress) = try await position(request)
         let list = try await query(.listDamaged(.with { $0.after = after }), of: range).damaged
-        let names = bucketNames
+        let names = try await bucketNames(for: list.objects.map(\.address))
         var page = DamagedPage()
         page.objects = list.objects.map {
             var object = Self.object(at: $0.address, "\($0.damage)", names)
@@ -55,7 +55,7 @@ struct AdminFsck: AdminHandlers {
     {
         let (range, from): (RangeID, ProtoWalkCursor) = try await position(request)
         var walk = ProtoWalkObjects()
-        (walk.from, walk.withBodies) = (from, true)
+        (walk.from, walk.withBodies, walk.withRemoved) = (from, true, true)
         (walk.limit, walk.bytesMax) = (Self.deepChunksPerPage, Self.deepBytesPerPage)
         let found = try await query(.walk(walk), of: range).page
         let former = context.follower.state.nodes(of: .storage).filter { !$0.isMember }.map(\.id)
@@ -85,7 +85,7 @@ struct AdminFsck: AdminHandlers {
             }
         }
         page.unknownCopies = UInt64(checks.reduce(0) { $0 + $1.unknownCopies })
-        let names = bucketNames
+        let names = try await bucketNames(for: checks.compactMap(\.lacksKey))
         page.missingKey = checks.compactMap(\.lacksKey).map {
             Self.object(at: $0, "missingKey", names)
         }
@@ -93,8 +93,14 @@ struct AdminFsck: AdminHandlers {
         return page
     }
 
-    private var bucketNames: [UInt64: String] {
-        Dictionary(context.follower.state.bucketsByName.map { ($1.id, $0) }) { $1 }
+    /// The undo history also knows the buckets that are deleted, or have returned under a new id.
+    private func bucketNames(for addresses: [ProtoBodyAddress]) async throws -> [UInt64: String] {
+        var names = Dictionary(context.follower.state.bucketsByName.map { ($1.id, $0) }) { $1 }
+        for address in addresses where address.removed != 0 && names[address.bucket] == nil {
+            let history = try await context.objects.history(of: BucketID(rawValue: address.bucket))
+            names[address.bucket] = names[history.bucket] ?? history.deleted.name
+        }
+        return names
     }
 
     private static func object(
@@ -105,6 +111,7 @@ struct AdminFsck: AdminHandlers {
             key: String(decoding: address.key, as: UTF8.self), damage: damage)
         object.versionId = VersionID(bytes: address.version).flatMap { $0.isNull ? nil : "\($0)" }
         object.uploadId = UploadID(bytes: address.upload)?.hex
+        object.isRemoved = address.removed != 0 ? true : nil
         object.part = address.part > 0 ? address.part : nil
         return object
     }

@@ -92,7 +92,13 @@ struct AdminMigrationChecks: AdminHandlers {
     private func space(_ request: MigrationSpaceRequest) async throws -> MigrationSpace {
         let survey: ClusterSurvey = try await surveyWithSpace()
         let state: ClusterState = survey.state
-        func free(_ node: ClusterState.Node) -> UInt64 { state.liveness[node.id]?.freeBytes ?? 0 }
+        // The undo history counts as free. With erasure coding, one copy is the lower bound.
+        let copies = UInt64(state.codedPartitions.isEmpty ? state.replicationFactor : 1)
+        let members = UInt64(max(1, state.nodes(of: .storage).count(where: \.isMember)))
+        let history: UInt64 = UndoSurvey(survey).reclaimableBytes / members * copies
+        func free(_ node: ClusterState.Node) -> UInt64 {
+            state.liveness[node.id].map { $0.freeBytes + min($0.usedBytes, history) } ?? 0
+        }
         // A node that is down counts with its last report: it gets its copies when it returns.
         let disks = state.nodes(of: .storage).filter(\.isMember).map {
             LayoutNode(

@@ -4,12 +4,14 @@ import Core
 import Foundation
 import Logging
 import Messages
+import ObjectStore
 import S3
 
 /// Shows the cluster-wide settings, and changes those that are not fixed.
 struct AdminSettings: AdminHandlers {
     enum Change: Equatable {
         case repairDelay(milliseconds: Int64)
+        case undoWindow(milliseconds: Int64)
         case blockPublicAccess(Bool)
         case defaultOwnership(ObjectOwnership?)
         case replicationFactor(Int, isForced: Bool)
@@ -22,7 +24,13 @@ struct AdminSettings: AdminHandlers {
 
     func register(in router: inout AdminRouter) {
         router.on(adminAPI.settings.show) { _ in try await show() }
-        router.on(adminAPI.settings.set) { try await set($0.bytes) }
+        router.on(adminAPI.settings.set) { call in
+            // A shorter window destroys history, and an administrator may be denied just that.
+            if case .undoWindow = try Self.change(in: call.bytes) {
+                try await call.caller.require(.purgeHistory, audit: call.audit)
+            }
+            return try await set(call.bytes)
+        }
     }
 
     private func show() async throws -> ClusterSettings {
@@ -44,6 +52,9 @@ struct AdminSettings: AdminHandlers {
             defaultObjectOwnership: state.defaultObjectOwnership.isEmpty
                 ? "none" : state.defaultObjectOwnership,
             coordinators: coordinators.sorted { $0.label < $1.label })
+        if state.featureVersion >= FeatureVersion.undo {
+            settings.undoWindowMilliseconds = state.undoWindowMilliseconds
+        }
         let report = StatusReport.make(survey)
         settings.replicationChange = report.replicationChange
         settings.redundancyNotes = ReplicationSurvey(state).notes(report)
@@ -60,6 +71,10 @@ struct AdminSettings: AdminHandlers {
         case .repairDelay(let delay):
             (name, value) = ("REPAIR_DELAY", DurationText.format(.milliseconds(delay)))
             command = .setRepairDelay(.with { $0.delayMs = delay })
+        case .undoWindow(let window):
+            (name, value) = ("UNDO_WINDOW", UndoWindow.format(window))
+            command = .setUndoWindow(.with { $0.windowMs = window })
+            version = FeatureVersion.undo
         case .blockPublicAccess(let isBlocked):
             (name, value) = ("BLOCK_PUBLIC_ACCESS", "\(isBlocked)")
             command = .setPublicAccessBlocked(.with { $0.isBlocked = isBlocked })
@@ -93,6 +108,16 @@ struct AdminSettings: AdminHandlers {
         let revision = try await context.system.propose(command)
         context.logger.notice("\(name) changed by an operator", metadata: ["value": "\(value)"])
         try await context.waitUntilInEffect(revision)
+        if case .undoWindow(let window) = change {
+            // The ranges' leaders would pass it on only after the response.
+            let change = ProtoChangeHistory.ClusterWindow.with {
+                ($0.windowMs, $0.revision) = (window, revision)
+            }
+            for range in context.follower.state.ranges {
+                try await context.objects.changeHistory(
+                    of: range.startBucket, .clusterWindow(change))
+            }
+        }
         return try await show()
     }
 
@@ -104,6 +129,14 @@ struct AdminSettings: AdminHandlers {
         }
         switch name {
         case "REPAIR_DELAY": return .repairDelay(milliseconds: try repairDelay(change.value))
+        case "UNDO_WINDOW":
+            guard let window = UndoWindow.parse(change.value) else {
+                throw S3Error(
+                    .invalidRequest,
+                    "UNDO_WINDOW must be \(UndoWindow.rule); "
+                        + "'\(change.value.prefix(100).printable)' is not.")
+            }
+            return .undoWindow(milliseconds: window)
         case "BLOCK_PUBLIC_ACCESS":
             guard let isBlocked = Bool(change.value.lowercased()) else {
                 throw S3Error(
@@ -126,8 +159,9 @@ struct AdminSettings: AdminHandlers {
             throw S3Error(
                 .invalidRequest,
                 "'\(change.name.printable)' is not a cluster-wide setting; only REPAIR_DELAY, "
-                    + "REPLICATION_FACTOR, BLOCK_PUBLIC_ACCESS and DEFAULT_OBJECT_OWNERSHIP can be "
-                    + "changed here. Each node reads its other settings when it starts.")
+                    + "REPLICATION_FACTOR, UNDO_WINDOW, BLOCK_PUBLIC_ACCESS and "
+                    + "DEFAULT_OBJECT_OWNERSHIP can be changed here. Each node reads its other "
+                    + "settings when it starts.")
         }
     }
 

@@ -26,7 +26,8 @@ struct ErasurePolicyNotes {
         for profile in state.codedPartitions.keys.sorted() where !active.contains(profile) {
             lines.append(
                 "\(profile) needs its \(profile.width) disks until its last chunks are deleted: "
-                    + "GARBAGE_GRACE, backup pins and open multipart uploads keep them")
+                    + "GARBAGE_GRACE, backup pins and open multipart uploads keep them, and so "
+                    + "does the undo history, for its whole window or until `dstnode undo purge`")
         }
         return lines
     }

@@ -35,6 +35,7 @@ struct ReplicationSurvey {
         return "too little free space for \(factor) copies: one copy of all chunks takes about "
             + "\(ByteSize.format(Int(clamping: stored))), and the storage nodes can hold \(factor) "
             + "copies of \(ByteSize.format(Int(clamping: fitting))). Add nodes or larger disks"
+            + (state.undoWindowMilliseconds > 0 ? ", or run `dstnode undo purge`" : "")
     }
 
     private func refusal(ofLoweringTo factor: Int, isForced: Bool) -> String? {

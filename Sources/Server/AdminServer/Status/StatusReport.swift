@@ -74,6 +74,7 @@ package enum StatusReport {
         if !survey.isStale { CodingSurvey(state).describe(in: &report) }
         report.usage = usage(survey)
         report.space = survey.isStale ? nil : SpaceReport.space(of: state)
+        UndoSurvey(survey).describe(in: &report)
         let catalogue = FailureTolerance(of: groups, live: quorum.responding)
         let chunks = survey.isStale ? nil : FailureTolerance(survey, census: report.census)
         report.failuresTolerated = ClusterReport.FailuresTolerated(

@@ -55,7 +55,8 @@ enum WriteBlockers {
         ]
         if state.hold.isSet {
             lines.append(
-                "no chunk is freed during the hold: add space, or run `dstnode hold release`")
+                "no chunk is freed during the hold, and the undo history is not shortened: add "
+                    + "space, or run `dstnode hold release`")
         }
         if let bytes = backup?.pinnedBytes, bytes > 0 {
             lines.append(
