@@ -310,27 +310,45 @@ static const unsigned char file101[] = {
 #embed "Assets/pages/sign-in/sso.js"
 };
 static const unsigned char file102[] = {
-#embed "Assets/styles/access.css"
+#embed "Assets/pages/undo/buckets.js"
 };
 static const unsigned char file103[] = {
-#embed "Assets/styles/base.css"
+#embed "Assets/pages/undo/index.js"
 };
 static const unsigned char file104[] = {
-#embed "Assets/styles/buckets.css"
+#embed "Assets/pages/undo/removed.js"
 };
 static const unsigned char file105[] = {
-#embed "Assets/styles/components.css"
+#embed "Assets/pages/undo/report.js"
 };
 static const unsigned char file106[] = {
-#embed "Assets/styles/controls.css"
+#embed "Assets/pages/undo/run.js"
 };
 static const unsigned char file107[] = {
-#embed "Assets/styles/objects.css"
+#embed "Assets/pages/undo/times.js"
 };
 static const unsigned char file108[] = {
-#embed "Assets/styles/overview.css"
+#embed "Assets/styles/access.css"
 };
 static const unsigned char file109[] = {
+#embed "Assets/styles/base.css"
+};
+static const unsigned char file110[] = {
+#embed "Assets/styles/buckets.css"
+};
+static const unsigned char file111[] = {
+#embed "Assets/styles/components.css"
+};
+static const unsigned char file112[] = {
+#embed "Assets/styles/controls.css"
+};
+static const unsigned char file113[] = {
+#embed "Assets/styles/objects.css"
+};
+static const unsigned char file114[] = {
+#embed "Assets/styles/overview.css"
+};
+static const unsigned char file115[] = {
 #embed "Assets/styles/shell.css"
 };
 
@@ -437,14 +455,20 @@ static const dst_console_asset assets[] = {
     {"pages/sign-in/authenticate.js", file99, sizeof file99},
     {"pages/sign-in/index.js", file100, sizeof file100},
     {"pages/sign-in/sso.js", file101, sizeof file101},
-    {"styles/access.css", file102, sizeof file102},
-    {"styles/base.css", file103, sizeof file103},
-    {"styles/buckets.css", file104, sizeof file104},
-    {"styles/components.css", file105, sizeof file105},
-    {"styles/controls.css", file106, sizeof file106},
-    {"styles/objects.css", file107, sizeof file107},
-    {"styles/overview.css", file108, sizeof file108},
-    {"styles/shell.css", file109, sizeof file109},
+    {"pages/undo/buckets.js", file102, sizeof file102},
+    {"pages/undo/index.js", file103, sizeof file103},
+    {"pages/undo/removed.js", file104, sizeof file104},
+    {"pages/undo/report.js", file105, sizeof file105},
+    {"pages/undo/run.js", file106, sizeof file106},
+    {"pages/undo/times.js", file107, sizeof file107},
+    {"styles/access.css", file108, sizeof file108},
+    {"styles/base.css", file109, sizeof file109},
+    {"styles/buckets.css", file110, sizeof file110},
+    {"styles/components.css", file111, sizeof file111},
+    {"styles/controls.css", file112, sizeof file112},
+    {"styles/objects.css", file113, sizeof file113},
+    {"styles/overview.css", file114, sizeof file114},
+    {"styles/shell.css", file115, sizeof file115},
 };
 
 const dst_console_asset *dst_console_assets(size_t *count) {

@@ -77,6 +77,12 @@ function importPage(name) {
 	})
 }
 
+/** @type {(route: Route) => string} The folder of `pages` for a route below `#/buckets`. */
+function bucketPage({parts: [, bucket, section], query}) {
+	if ((bucket ? section : query.get('show')) === 'deleted') return 'undo'
+	return bucket && section !== 'settings' ? 'objects' : 'buckets'
+}
+
 /**
  * @param {HTMLElement} page
  * @param {Route | null} route
@@ -95,9 +101,7 @@ async function renderPage(page, route) {
 		replace(page, pageHeader({title: area.label}), state)
 	} else {
 		replace(page, loadingState())
-		const isObjects =
-			area.name === 'buckets' && route.parts.length > 1 && route.parts[2] !== 'settings'
-		const {render} = await importPage(isObjects ? 'objects' : area.name)
+		const {render} = await importPage(area.name === 'buckets' ? bucketPage(route) : area.name)
 		if (route.signal.aborted) return
 		const loading = page.firstChild
 		await render(page, route)

@@ -51,6 +51,7 @@ interface Status {
 		skippedObjects: number
 	}
 	backup?: {ageSeconds?: number; lastGood?: {bytes: number; data?: object}; problems: string[]}
+	undo?: {versions: number; bytes: number; completeSinceMilliseconds?: number; isShortened: boolean}
 	migration?: Migration
 	targets?: DeliveryTarget[]
 	isStale?: boolean

@@ -173,7 +173,9 @@ export async function renderList(main, query, signal) {
 		h('a', {href: link(['buckets'])}, 'Show all')
 	]
 	const body = div('stack')
-	const actions = [!can('admin:ListBuckets') && open, may.CreateBucket && create]
+	const href = link(['buckets'], {show: 'deleted'})
+	const deleted = can('admin:UndoChanges') && h('a', {class: 'button', href}, 'Deleted buckets')
+	const actions = [deleted, !can('admin:ListBuckets') && open, may.CreateBucket && create]
 	replace(main, pageHeader({title: 'Buckets', subtitle, actions}), body)
 	load(body, signal, async () => {
 		try {

@@ -25,7 +25,7 @@ import {changedElsewhere, readSetting, settingCard} from './settings-api.js'
 
 /** @type {Strings} */
 const VERSIONING = {
-	Off: 'An overwrite or a delete cannot be undone.',
+	Off: 'An overwrite or a delete can be undone only within the undo window, if undo is on.',
 	Enabled: 'Old versions use space until you or a lifecycle rule delete them.',
 	Suspended: 'Existing versions are kept, but new writes replace each other.'
 }

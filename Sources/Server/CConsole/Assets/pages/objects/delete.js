@@ -20,12 +20,17 @@ import {listObjects} from './listing.js'
 const BATCH_SIZE = 1000
 const NAMES_SHOWN = 5
 
+/** Most keys may not read the bucket's undo window, so this covers both cases. */
+export const UNDO_TERMS =
+	'If undo is on for this bucket, removed data is kept for a limited time, during which an ' +
+	'administrator can bring it back. Otherwise this cannot be undone.'
+
 /** @type {Record<Versioning, string>} */
 const CONSEQUENCES = {
 	Enabled: 'This bucket keeps versions, so you can restore them under “Show deleted”.',
-	Suspended: 'Versioning is suspended: what was written while it was off cannot be restored.',
-	Off: 'This cannot be undone.',
-	Unknown: 'Unless the bucket keeps versions, this cannot be undone.'
+	Suspended: `Versioning is suspended: objects written while it was off leave no version. ${UNDO_TERMS}`,
+	Off: UNDO_TERMS,
+	Unknown: 'Unless the bucket keeps versions or has undo on, this cannot be undone.'
 }
 
 /**
@@ -133,10 +138,10 @@ export function confirmDeleteVersion(bucket, entry) {
 	const text = [
 		p(code(entry.version), ' of ', userText(entry.key)),
 		p(
-			!isMarker && 'This cannot be undone. ',
+			!isMarker && `${UNDO_TERMS} `,
 			entry.isLatest && 'The version before it, if any, becomes current.'
 		)
 	]
-	const title = isMarker ? 'Remove this delete marker?' : 'Delete this version permanently?'
+	const title = isMarker ? 'Remove this delete marker?' : 'Delete this version?'
 	return confirmAction({title, text, submit: isMarker ? 'Remove' : 'Delete', action})
 }

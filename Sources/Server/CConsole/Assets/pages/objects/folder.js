@@ -203,7 +203,7 @@ export async function renderFolder(main, folder, search, signal) {
 		button('Refresh', {icon: 'refresh', iconOnly: true, onclick: () => reload()})
 	)
 	const actions = [may.createFolder && newFolder, may.upload && uploadButtons(folder)]
-	main.append(bucketHeader(bucket, 'objects', signal, actions), toolbar, content)
+	main.append(bucketHeader(bucket, 'objects', signal, actions, prefix), toolbar, content)
 	if (may.upload) main.append(dropZone(folder, signal))
 	followUploads(folder, reload, signal)
 }

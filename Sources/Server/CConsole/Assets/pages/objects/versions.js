@@ -19,7 +19,7 @@ import {
 	userText
 } from '../../lib/index.js'
 import {copyOntoKey} from './copy.js'
-import {confirmDeleteVersion} from './delete.js'
+import {confirmDeleteVersion, UNDO_TERMS} from './delete.js'
 import {headObject} from './head.js'
 import {download} from './links.js'
 import {listVersions} from './listing.js'
@@ -48,7 +48,7 @@ function confirmRestore(bucket, {key, version, modified}, versioning) {
 		p(
 			isSafe
 				? 'The other versions stay.'
-				: 'While versioning is suspended, this permanently replaces the version “null”.'
+				: `While versioning is suspended, this replaces the version “null”. ${UNDO_TERMS}`
 		)
 	]
 	return confirmAction({

@@ -3,6 +3,7 @@
 import {
 	bytes,
 	count,
+	dateTime,
 	duration,
 	h,
 	icon,
@@ -105,9 +106,18 @@ function lastBackup(backup) {
 	return stat(label, value, size ? `${bytes(size)} of metadata` : 'Metadata only', tone)
 }
 
-/** @type {(status: Status) => HTMLElement[]} */
+/** @type {(undo: NonNullable<Status['undo']>) => HTMLElement} */
+function undoHistory({bytes: size, versions, completeSinceMilliseconds: since, isShortened}) {
+	const label = 'Undo history'
+	if (since === undefined)
+		return stat(label, versions > 0 ? bytes(size) : 'Off', 'Removed objects are not kept')
+	const hint = `${isShortened ? 'Shortened for lack of space. ' : ''}Complete since ${dateTime(since)}`
+	return stat(label, bytes(size), hint, isShortened ? 'warn' : undefined)
+}
+
+/** @type {(status: Status) => Child[]} */
 export function figures(status) {
-	const {usage, space, failuresTolerated, backup} = status
+	const {usage, space, failuresTolerated, backup, undo} = status
 	const tolerances = disksOfSingleMachine(status)
 		? [diskTolerance(status)]
 		: [
@@ -126,6 +136,7 @@ export function figures(status) {
 			space ? `${bytes(space.freeBytes)} free on disks` : 'Not known now'
 		),
 		...tolerances,
-		lastBackup(backup)
+		lastBackup(backup),
+		undo && undoHistory(undo)
 	]
 }
