@@ -19,7 +19,11 @@ SEEDS = range(FIRST_SEED, FIRST_SEED + int(os.environ.get("MODEL_SEEDS", "200"))
 def with_seeds(seeds):
     def add_tests(case):
         for seed in seeds:
-            setattr(case, f"test_seed_{seed:03}", lambda self, seed=seed: self.check(seed))
+
+            def test(self, seed=seed):
+                self.check(seed)
+
+            setattr(case, f"test_seed_{seed:03}", test)
         return case
 
     return add_tests
@@ -47,12 +51,18 @@ class ModelCase(unittest.TestCase):
             self.counts.update(run.counts)
             if not has_passed:
                 repeat = f"MODEL_SEED={seed} MODEL_SEEDS=1 scripts/test integration test_model.Many"
-                print(*run.log, f"seed {seed} failed; repeat it with: {repeat}", sep="\n")
+                print(*(f"{n:3} {line}" for n, line in enumerate(run.log, 1)), f"seed {seed} failed; repeat it with: {repeat}", sep="\n")
+        return run.counts
 
 
-@with_seeds([2, 16])
+@with_seeds([48, 54])
 class Few(ModelCase):
-    pass
+    """These seeds migrate, and undo across a failover, a conversion, a restore and a key rotation."""
+
+    def check(self, seed):
+        counts = super().check(seed)
+        changed = counts["rewind_with_changes"] + counts["restore_with_changes"]
+        self.assertGreater(changed, 0, "no undo has changed a key: choose another seed")
 
 
 # Four classes, because pytest runs each class in one process.

@@ -14,10 +14,13 @@ from model_clients import KEYS, NOT_IN_MINIO, AccessClient, ObjectClient
 from model_state import PRIVATE, SiteState, falling_sequencers
 from model_steps import MIGRATED, Backups, Migration, Replication, Upkeep
 from model_stores import Site, Store, expect
+from model_undo import Undo, distinct_instant
 from raw_s3 import RawS3
 from replication_case import versioned
 
 STEPS = 10
+# Of the operator steps, the part that an undo step follows.
+UNDO_SHARE = 0.7
 
 
 class Run:
@@ -40,6 +43,11 @@ class Run:
         self.changes = []
         # Versions that were locked or deleted, and those of them that `active` has not heard of.
         self.contested, self.unsettled = set(), set()
+        # The ETag and Last-Modified of each version by its time, which must be the same at every site.
+        self.stamps = {}
+        # The tick and name of each operator step, and the length of the log at the tick of each moment.
+        self.operator_steps, self.line_at = [], {}
+        self.undo = Undo(self)
         self.directory = Path(tempfile.mkdtemp(prefix="dst-model-", dir=scratch()))
         self.webhook = Webhook().start()
 
@@ -57,7 +65,7 @@ class Run:
         self.log[self.lines[-1]] += f": {text}"
 
     def perform(self, weights, prefix=""):
-        """Runs one of the weighted actions; another if that returns False."""
+        """Runs one of the weighted actions; another if that returns False. Returns its name."""
         weights = {action: weight for action, weight in weights.items() if weight}
         while weights:
             (action,) = self.random.choices(list(weights), list(weights.values()))
@@ -67,9 +75,10 @@ class Run:
             self.lines.pop()
             if outcome is not False:
                 self.counts[prefix.lstrip() + action.__name__] += 1
-                return
+                return action.__name__
             self.log.pop()
             del weights[action]
+        return None
 
     def play(self):
         self.active = self.new_site().start()
@@ -85,8 +94,13 @@ class Run:
             # How much a cancelled migration has copied changes the draws of one step only.
             self.random.seed(f"{self.seed}/{number}")
             self.use(self.random.randint(1, 8))
-            self.perform({step: weight * bias[step] for group in groups for step, weight in group.steps().items()})
+            step = self.perform({step: weight * bias[step] for group in groups for step, weight in group.steps().items()})
+            self.operator_steps.append((self.tick(), step))
             self.check(self.active)
+            self.random.seed(f"{self.seed}/{number}/undo")
+            if self.random.random() < UNDO_SHARE:
+                self.perform(self.undo.steps())
+                self.check(self.active)
         self.log.append("the end")
         if self.active.state.is_migrating:
             self.perform({migration.migrate_finish: 1})
@@ -139,6 +153,28 @@ class Run:
                 self.use_source(bucket)
             else:
                 self.perform(ObjectClient(self, self.active, bucket).operations(), "  ")
+            self.remember(self.active)
+
+    def remember(self, site):
+        self.add_moment(site)
+        for bucket in () if site.state.is_migrating else MIGRATED:
+            self.check_stamps(site, bucket)
+
+    def add_moment(self, site):
+        """To the site's undo history. No replica may be in flight to the site."""
+        instant, tick = distinct_instant(), self.tick()
+        self.line_at[tick] = len(self.log)
+        for bucket, history in site.state.histories.items():
+            history.remember(instant, tick, site.state.buckets[bucket])
+            if site.state.is_migrating:
+                history.restart()
+
+    def check_stamps(self, site, bucket):
+        stamps = site.stamps(bucket)
+        for version in site.state.buckets[bucket].listing():
+            if not version.is_marker:
+                found = stamps.get(version.name)
+                expect(found, self.stamps.setdefault(version.time, found), f"{site.title}: {bucket}: {version.name}")
 
     def put(self, site):
         self.perform({ObjectClient(self, site, "photos").put: 1}, "  ")
@@ -157,7 +193,11 @@ class Run:
         for bucket in MIGRATED:
             hidden = self.source.state.buckets[bucket].hidden_keys() if site.state.is_migrating else ()
             site.check_contents(bucket, hidden)
+        if site.state.has_copy:
+            site.check_contents("copy")
+            self.check_stamps(site, "copy")
         site.check_rights()
+        self.remember(site)
 
     def retire(self, site):
         """Queued events are lost with a site, so it delivers them first."""

@@ -3,6 +3,8 @@
 import copy
 from dataclasses import dataclass, field, replace
 
+from model_history import History
+
 PRIVATE = "private/"
 ATTRIBUTES = ("tags", "hold", "retention")
 
@@ -50,8 +52,16 @@ class Bucket:
         self.removed = set()
         # Of a migration: names that clients have deleted here, and names that a pass has copied.
         self.overridden, self.copied = set(), set()
-        # Of a source: every state that each version has had.
+        # Every state that a client or an undo has given each version here.
         self.past = {}
+        # How often changes have arrived from another site.
+        self.receipts = 0
+
+    def contents(self):
+        """A copy with only what the undo history needs."""
+        bucket = Bucket()
+        bucket.versions, bucket.receipts = dict(self.versions), self.receipts
+        return bucket
 
     def listing(self):
         """By key, and newest first. Versions that were written here are above all imported ones."""
@@ -125,6 +135,7 @@ class Bucket:
 
     def receive(self, other):
         """Takes all changes of the other site's bucket."""
+        before = dict(self.versions), set(self.removed)
         for name in sorted(other.removed - self.removed - other.versions.keys()):
             self.remove(name)
         for name, version in other.versions.items():
@@ -132,6 +143,7 @@ class Bucket:
                 self.versions[name] = self.versions[name].merged(version)
             elif name not in self.removed:
                 self.versions[name] = replace(version, follows_source=False)
+        self.receipts += before != (self.versions, self.removed)
 
 
 def imported(version):
@@ -169,7 +181,10 @@ class SiteState:
     """`migration` is none, running, paused, interrupted or finished. `rule` is None, Enabled or Disabled."""
 
     def __init__(self):
-        self.buckets = {name: Bucket() for name in ("photos", "plain", "scratch")}
+        self.buckets = {name: Bucket() for name in ("photos", "plain", "scratch", "copy")}
+        self.histories = {name: History() for name in ("photos", "plain")}
+        # Whether an undo has created `copy`, and whether one has brought back a deleted bucket.
+        self.has_copy = self.has_deleted_bucket = False
         self.principals = {}
         self.migration, self.rule, self.has_target = "none", None, False
         self.has_replicated = False

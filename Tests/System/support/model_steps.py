@@ -1,10 +1,12 @@
 """The operator steps of test_model.py. Each class has `steps`, the weights of those that are possible now."""
 
 import json
+import os
+import shutil
 import subprocess
 from collections import namedtuple
 
-from cluster import DSTNODE
+from cluster import DSTNODE, wait_until
 from model_clients import NOT_IN_MINIO, ObjectClient, refused
 from model_stores import CODED_BYTES_MIN, Store, expect
 from replication_case import rule, versioned
@@ -44,6 +46,9 @@ class Steps:
 
 class Migration(Steps):
     def steps(self):
+        if self.state.has_deleted_bucket:
+            # The bucket has returned without the record of its migration.
+            return {}
         if not self.state.is_migrating:
             return {self.migrate_start_again: {"none": 0, "interrupted": 6, "finished": 0.5}[self.state.migration]}
         toggle = self.migrate_pause if self.state.migration == "running" else self.migrate_resume
@@ -274,10 +279,12 @@ class Replication(Steps):
         failed.admin("POST", "targets/peer/pause")
         run.contested.clear()
         run.use(4)
+        run.perform({run.undo.rewind_with_backlog: self.random.randint(0, 1)}, "  ")
         failed.node.kill()
         self.switch()
         run.unsettled = set(run.contested)
         run.use(4)
+        run.perform({run.undo.rewind_with_backlog: self.random.randint(0, 1)}, "  ")
         run.check(self.site)
         run.unsettled = set()
         failed.start().admin("POST", "targets/peer/resume")
@@ -335,6 +342,8 @@ class Backups(Steps):
         self.run.note(f"{backup.site.title} as {site.title}")
         command(site, backup.variables, "backup", "restore", *backup.location)
         site.state = backup.state.snapshot()
+        for history in site.state.histories.values():
+            history.restart()
         if site.state.is_migrating:
             self.interrupt_migration(site)
         self.run.check(site)
@@ -386,11 +395,37 @@ class Backups(Steps):
 
 class Upkeep(Steps):
     def steps(self):
-        return {self.restart: 0.4, self.convert: 2.5 * (self.site.disks > 1)}
+        has_disks = self.site.disks > 1
+        return {self.restart: 0.4, self.rotate_key: 1, self.convert: 2.5 * has_disks, self.drain: 1.5 * has_disks}
 
     def restart(self):
-        self.site.node.kill()
-        self.site.start()
+        self.site.restart()
+
+    def rotate_key(self):
+        """Follows docs/operate/secrets.md."""
+        site, new = self.site, self.random.randbytes(32).hex()
+        site.restart(ENCRYPTION_KEY=f"{new},{site.node.environment['ENCRYPTION_KEY']}")
+        wait_until("the rotation", lambda: site.admin("GET", "encryption")["ring"]["isRotationComplete"], pause=0.05)
+        site.restart(ENCRYPTION_KEY=new)
+
+    def drain(self):
+        """Replaces a disk other than the first, which has the catalogue."""
+        site, old = self.site, self.site.paths[1]
+        site.paths.append(f"{site.cluster.directory}/added{self.run.tick()}")
+        os.mkdir(site.paths[-1])
+        site.restart(DATA_PATHS=",".join(site.paths))
+
+        def has_joined():
+            return (site.paths[-1], "up") in [(n.get("disk"), n["state"]) for n in site.admin("GET", "status")["nodes"]]
+
+        wait_until("the new disk", has_joined, pause=0.05)
+        site.run("disk", "drain", f"{site.node.name}:{old}", "--wait", "120s")
+        site.run("disk", "remove", f"{site.node.name}:{old}")
+        site.paths.remove(old)
+        site.restart(DATA_PATHS=",".join(site.paths))
+        shutil.rmtree(old)
+        # The other disks would mask a missing copy in a read.
+        site.run("fsck")
 
     def convert(self):
         site = self.site

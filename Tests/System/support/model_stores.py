@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+from collections import namedtuple
 from urllib.parse import quote, unquote_plus
 from xml.etree import ElementTree
 
@@ -19,6 +20,7 @@ PROVISIONED = [Principal("provisioned", f"provisioned-{n}", f"provisioned-secret
 CODED_BYTES_MIN = 64 << 10
 # A retry would hide an error, or add a version.
 CLIENT_CONFIG = Config(retries={"total_max_attempts": 1}, s3={"addressing_style": "path"}, proxies={})
+Stamp = namedtuple("Stamp", "etag modified")
 
 
 def expect(found, expected, what):
@@ -55,6 +57,11 @@ class Store:
             (unquote_plus(entry.findtext("{*}Key")), *(entry.findtext("{*}" + name) for name in fields))
             for entry in root if entry.find("{*}Key") is not None
         ]
+
+    def stamps(self, bucket):
+        """By the names of the versions, in the order of the listing. Only migrated buckets list milliseconds."""
+        listed = self.listing(bucket, "versions", "VersionId", "ETag", "LastModified")
+        return {(key, version_id): Stamp(etag, modified[:19]) for key, version_id, etag, modified in listed}
 
     def read(self, bucket, key, version_id=None):
         """None if there is no such version."""
@@ -104,6 +111,7 @@ class Store:
             model.versions.pop(name, None)
             if found:
                 model.versions[name] = possible[found]
+                model.removed.discard(name)
         model.copied = set(model.versions)
 
 
@@ -113,12 +121,12 @@ class Site(Store):
     def __init__(self, title, names, disks, ranges, provisioned=True):
         self.cluster = AllInOneCluster(
             f"model-{title}", METADATA_RANGES=ranges, DST_TEST_CODED_BYTES_MIN=CODED_BYTES_MIN, DST_TESTS=1,
-            ENCRYPTION_KEY=hashlib.sha256(title.encode()).hexdigest(),
+            ENCRYPTION_KEY=hashlib.sha256(title.encode()).hexdigest(), UNDO_WINDOW="1d",
         )
         self.node, self.disks, self.profile, self._clients = self.cluster.nodes[0], disks, "off", {}
+        self.paths = [f"{self.cluster.directory}/disk{number}" for number in range(1, disks + 1)]
         if disks > 1:
-            paths = f"{self.cluster.directory}/disk{{1...{disks}}}"
-            self.node.environment.update(DATA_PATHS=paths, REQUIRE_MOUNTS="false", REPLICATE_CATALOGUE="false")
+            self.node.environment.update(DATA_PATHS=",".join(self.paths), REQUIRE_MOUNTS="false", REPLICATE_CATALOGUE="false")
         self.root = Principal("unrestricted", self.cluster.access_key, self.cluster.secret_key)
         super().__init__(title, self.client(self.root), self.signer(self.root), names, SiteState())
         if provisioned:
@@ -138,6 +146,11 @@ class Site(Store):
         self.node.start()
         wait_until(f"{self.title} is ready", self.node.is_ready, pause=0.05)
         return self
+
+    def restart(self, **settings):
+        self.node.kill()
+        self.node.environment.update(settings)
+        self.start()
 
     def run(self, *arguments, **options):
         return targets.run(self.cluster, *arguments, **options)
