@@ -17,6 +17,8 @@ package struct RPCFault: Sendable {
         var effects = Effect.allCases + [.reset, .reset, .reset]
         /// The methods that trigger a fault; `nil`: any.
         var methods: Set<Method>?
+        /// If not empty, only proposals of these commands trigger one, however often they occur.
+        var commands: [String] = []
         /// Whether to hit only a callee that has just responded, and has yet to act on the request.
         var onlyAfterResponse = false
     }
@@ -94,7 +96,13 @@ final class RPCFaultTrigger {
             moment == .answered || !settings.onlyAfterResponse
         else { return }
         let callKind = CallKind(method: call.method, subject: call.subject, moment: moment)
-        let count = counts[callKind, default: 0] + 1
+        var count = counts[callKind, default: 0] + 1
+        if !settings.commands.isEmpty {
+            guard settings.commands.contains(where: { callKind.subject == " (\($0))" }) else {
+                return
+            }
+            count = min(count, 4)
+        }
         counts[callKind] = count
         guard let place = waiting.firstIndex(where: { count <= $0.ambush.occurrencesMax }),
             Int.random(in: 0...count, using: &time.random) == 0

@@ -17,7 +17,7 @@ struct RangeContent {
     private(set) var digests: [String: UInt64] = [:]
     /// The ids of the commands in the ledger, which deduplicates retries.
     private(set) var commands: [Data] = []
-    /// Chunks of objects and of parts of uploads.
+    /// Chunks of objects, of parts of uploads and of removed versions in the undo history.
     private(set) var referenced: Set<ChunkID> = []
     /// The chunks of objects, without those of parts, and their plaintext sizes.
     private(set) var objectChunks: [ChunkID: Int] = [:]
@@ -27,6 +27,8 @@ struct RangeContent {
     private(set) var repairCount = 0
     /// Chunks of which copies wait for repair.
     private(set) var incomplete: Set<ChunkID> = []
+    /// Buckets that have an undo history, and no window of their own.
+    private(set) var expiringCount: Int = 0
     /// Descriptions of the range's inconsistencies.
     private(set) var problems: [String] = []
 
@@ -37,6 +39,15 @@ struct RangeContent {
         let columns = "SELECT size, kind, body_row, body FROM"
         let noncurrent = hasVersions ? "UNION ALL \(columns) versions WHERE kind <> 0" : ""
         return "(\(columns) heads \(noncurrent)) AS objects"
+    }
+
+    /// A subquery: ``objects``, and the removed versions that hold their bodies.
+    private var owners: String {
+        guard digests["removed"] != nil else { return objects }
+        return """
+            (SELECT * FROM \(objects) UNION ALL SELECT size, kind, body_row, body FROM removed
+            WHERE state = 0 AND kind <> 0) AS objects
+            """
     }
 
     /// The register slots that are read here; see the catalogue's own list.
@@ -89,6 +100,7 @@ struct RangeContent {
         expect(registers[Slot.repairCount], Int64(repairCount), "repairs")
         try readBodies(db)
         try readChunks(db)
+        if digests["removed"] != nil { try readHistories(db) }
         if hasVersions { problems += try VersionInvariants.problems(in: db) }
         for table in ["heads", "uploads"] + (hasVersions ? ["versions", "tags"] : []) {
             let rows = "SELECT count(*) FROM \(table) WHERE bucket IN (SELECT bucket FROM fences)"
@@ -98,9 +110,29 @@ struct RangeContent {
         }
     }
 
+    /// Checks that each removed version is in a bucket's history, and counted there.
+    private mutating func readHistories(_ db: SQLiteConnection) throws {
+        let histories: [(Int64, Data)] = try db.prepare("SELECT id, value FROM histories").rows {
+            ($0.integer(0), $0.data(1))
+        }
+        for (id, value) in histories {
+            let history = try ProtoHistory(serializedBytes: value)
+            let rows: String = "FROM removed WHERE history = \(id)"
+            let held: String = "\(rows) AND state = 0 AND kind <> 0"
+            let oldest: Int64 = try db.integer("SELECT min(removed_at) \(rows)") ?? 0
+            expect(history.oldestUs, oldest, "as the oldest removal")
+            expect(history.versions, try db.integer("SELECT count(*) \(held)") ?? 0, "removals")
+            expect(history.bytes, try db.integer("SELECT sum(size) \(held)") ?? 0, "removed bytes")
+            if oldest > 0 || history.hasDeleted, !history.hasWindowMs { expiringCount += 1 }
+        }
+        if try count("removed WHERE history NOT IN (SELECT id FROM histories)", db) > 0 {
+            problems.append("a removed version is in no bucket's history")
+        }
+    }
+
     /// Checks that each row of a large body belongs to exactly one object.
     private mutating func readBodies(_ db: SQLiteConnection) throws {
-        let rows = "SELECT body_row FROM \(objects) WHERE body_row IS NOT NULL"
+        let rows = "SELECT body_row FROM \(owners) WHERE body_row IS NOT NULL"
         let used = try db.prepare(rows).rows { $0.integer(0) }
         let stored = Set(try db.prepare("SELECT row FROM bodies").rows { $0.integer(0) })
         if Set(used).count < used.count { problems.append("two objects share a body") }
@@ -115,16 +147,15 @@ struct RangeContent {
     private mutating func readChunks(_ db: SQLiteConnection) throws {
         let removed = Set(
             try blobs("SELECT upload FROM garbage WHERE upload IS NOT NULL", db))
-        let bodies = """
-            SELECT coalesce(objects.body, bodies.body) FROM \(objects)
-            LEFT JOIN bodies ON bodies.row = objects.body_row WHERE objects.kind = 2
-            """
-        for body in try blobs(bodies, db) {
-            for chunk in try ProtoBody(serializedBytes: body).chunked.chunks {
-                if let id = ChunkID(bytes: chunk.id) { objectChunks[id] = Int(chunk.bytes) }
-            }
+        for chunk in try bodies(of: objects, kind: 2, db).flatMap(\.chunked.chunks) {
+            if let id = ChunkID(bytes: chunk.id) { objectChunks[id] = Int(chunk.bytes) }
         }
-        referenced.formUnion(objectChunks.keys)
+        for chunk in try bodies(of: owners, kind: 2, db).flatMap(\.chunked.chunks) {
+            guard let id = ChunkID(bytes: chunk.id), !referenced.insert(id).inserted else {
+                continue
+            }
+            problems.append("chunk \(id) has two owners")
+        }
         try readParts(db, removed: removed)
         let row = try db.prepare("SELECT upload, body FROM parts WHERE kind = 2")
         while try row.step() {
@@ -158,13 +189,8 @@ struct RangeContent {
 
     /// Checks that each part belongs to an upload in progress, an object or a garbage entry.
     private mutating func readParts(_ db: SQLiteConnection, removed: Set<Data>) throws {
-        let bodies = """
-            SELECT coalesce(objects.body, bodies.body) FROM \(objects)
-            LEFT JOIN bodies ON bodies.row = objects.body_row WHERE objects.kind = 3
-            """
-        let completed = try blobs(bodies, db).map {
-            try ProtoBody(serializedBytes: $0).multipart.upload
-        }
+        let completed: [Data] = try bodies(of: owners, kind: 3, db).map(\.multipart.upload)
+        if Set(completed).count < completed.count { problems.append("two objects share parts") }
         let known = removed.union(completed)
             .union(try blobs("SELECT upload FROM uploads", db))
         let found = Set(try blobs("SELECT DISTINCT upload FROM parts", db))
@@ -174,6 +200,15 @@ struct RangeContent {
         if !found.isSubset(of: known) {
             problems.append("an upload is gone, and its parts are not")
         }
+    }
+
+    private func bodies(of owners: String, kind: Int, _ db: SQLiteConnection) throws -> [ProtoBody]
+    {
+        let bodies: String = """
+            SELECT coalesce(objects.body, bodies.body) FROM \(owners)
+            LEFT JOIN bodies ON bodies.row = objects.body_row WHERE objects.kind = \(kind)
+            """
+        return try blobs(bodies, db).map { try ProtoBody(serializedBytes: $0) }
     }
 
     private func chunks(_ body: Data) throws -> [ChunkID] {

@@ -24,7 +24,7 @@ struct ClusterInspection {
     private(set) var wronglyLostNodes: Set<String> = []
     /// Corrupt copies on nodes with injected corruption, each with its other replica nodes.
     private(set) var corruptCopies: [(chunk: ChunkID, node: NodeID, others: [NodeID])] = []
-    /// Chunks of objects and of parts of uploads.
+    /// Chunks of objects, of parts of uploads and of removed versions in the undo history.
     private(set) var referenced: Set<ChunkID> = []
     /// The chunks of objects, without those of parts, and their plaintext sizes.
     private(set) var objectChunks: [ChunkID: Int] = [:]
@@ -35,6 +35,8 @@ struct ClusterInspection {
     private let now: WallTime
     /// Chunks that are queued for removal.
     private(set) var garbage: Set<ChunkID> = []
+    /// Buckets with an undo history that must expire within the cluster's window.
+    private var expiringCount: Int = 0
     /// Chunks with a copy that is queued for repair.
     private var incomplete: Set<ChunkID> = []
     /// Nodes that have a copy, for each chunk.
@@ -77,6 +79,9 @@ struct ClusterInspection {
         inspectShares(state)
         inspectPools(state)
         if !garbage.isEmpty { unsettled.append("\(garbage.count) chunks wait for removal") }
+        if expiringCount > 0 {
+            unsettled.append("\(expiringCount) undo histories have not expired")
+        }
     }
 
     var isSettled: Bool { unsettled.isEmpty && violations.isEmpty && lostChunks.isEmpty }
@@ -129,6 +134,7 @@ struct ClusterInspection {
         referenced.formUnion(newest.referenced)
         objectChunks.merge(newest.objectChunks) { $1 }
         garbage.formUnion(newest.garbage)
+        expiringCount += newest.expiringCount
         incomplete.formUnion(newest.incomplete)
     }
 

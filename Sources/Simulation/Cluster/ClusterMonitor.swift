@@ -1,5 +1,6 @@
 import Coordinator
 import Core
+import Messages
 
 /// Checks a simulated cluster's safety invariants as events happen: only one cluster forms, each
 /// term has one leader, and every node belongs to that cluster. It also holds the state that the
@@ -36,6 +37,8 @@ final class ClusterMonitor: @unchecked Sendable {
     /// By name.
     var targets: [String: SimulatedTarget] = [:]
     var fragments = FragmentHistory()
+    /// The ids and times of commands that gateways gave up on, and that may still be applied.
+    var uncertainCommands: [BucketID: [ProtoRangeCommand]] = [:]
     /// Copies that readers have found missing or corrupt since the set was last cleared.
     var badCopies: Set<String> = []
     /// Copies that their own node has reported to a reader as missing or corrupt.

@@ -112,6 +112,8 @@ extension ClusterSimulation {
         try restartAfterPowerCut()
         try verify(clients, sole)
         try verify(versions)
+        // Its buckets have kept their histories until now.
+        if scenario.clients.undoes { _ = try settle(keys) }
         let fragments = try erasure?.verify() ?? ""
         return SimulationReport(
             seed: seed, scenario: scenario.name, readyMilliseconds: ready,
@@ -317,6 +319,7 @@ extension ClusterSimulation {
         var last = inspect()
         let settled = runUntil(atMost: Timeout.settled, pollingEvery: 5_000) {
             last = inspect()
+            if scenario.clients.undoes { monitor.everReferenced.formUnion(last.referenced) }
             return last.isSettled && keys.difference == nil
                 && operatorClient.avoidedNodeProblem == nil
                 || !last.violations.isEmpty || !last.lostChunks.isEmpty

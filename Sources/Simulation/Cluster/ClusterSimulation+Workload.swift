@@ -8,6 +8,8 @@ extension ClusterSimulation {
         let workload: any Workload
         if scenario.settings.deliversChanges {
             workload = DeliveryWorkload(time, nodes, monitor)
+        } else if scenario.clients.undoes {
+            workload = UndoWorkload(self)
         } else if scenario.clients.migrates {
             workload = MigrationWorkload(time, nodes, monitor, reclaims: scenario.clients.reclaims)
         } else if scenario.clients.usesVersions {

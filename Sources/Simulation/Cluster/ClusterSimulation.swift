@@ -34,6 +34,8 @@ package final class ClusterSimulation: @unchecked Sendable {
         package var repairDelayMilliseconds: Int64 = 20_000
         package var garbageGraceMilliseconds: Int64 = 10_000
         package var sweepAgeMilliseconds: Int64 = 60_000
+        /// 0: removed versions are not kept.
+        var undoWindowMilliseconds: Int64 = 0
         /// Longer than any simulated upload lasts, so none is ever stale, and shorter than a clock
         /// may be ahead.
         package var staleUploadsExpiryMilliseconds: Int64 = 1_800_000

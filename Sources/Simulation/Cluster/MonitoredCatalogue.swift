@@ -22,7 +22,16 @@ struct MonitoredCatalogue: CatalogueClient {
             monitor.fragments.orphans.formUnion(chunks.filter { $0.profile != nil })
             throw .uncertain("the simulation has dropped the command")
         }
-        let result = try await wrapped.propose(command, bucket: bucket, deadline: deadline)
+        let result: ProtoRangeResult
+        do {
+            result = try await wrapped.propose(command, bucket: bucket, deadline: deadline)
+        } catch {
+            if case .uncertain = error {
+                monitor.uncertainCommands[bucket, default: []].append(
+                    .with { ($0.id, $0.timeMs) = (command.id, command.timeMs) })
+            }
+            throw error
+        }
         if case .swapChunk(let swap) = command.kind, result.failure == .none,
             let old = ChunkID(bytes: swap.oldChunk), let new = chunks.first
         {
@@ -37,6 +46,7 @@ struct MonitoredCatalogue: CatalogueClient {
         case .putObject(let put): body = put.body
         case .importVersion(let version): body = version.body
         case .storeReplica(let replica): body = replica.version.body
+        case .commitCopy(let copy): body = copy.step.body
         case .putPart(let put): body = put.part.body
         case .swapChunk(let swap): return [ChunkID(bytes: swap.newChunk)].compactMap { $0 }
         default: return []

@@ -213,6 +213,11 @@ extension ClusterSimulation.Settings {
     fileprivate var ofCoordinator: NodeSettings {
         var settings = NodeSettings()
         settings[.data.garbageGrace] = .milliseconds(garbageGraceMilliseconds)
+        // So that a cluster without a window does not get the default one.
+        settings.isGraceGiven = true
+        if undoWindowMilliseconds > 0 {
+            settings[.data.undoWindow] = .milliseconds(undoWindowMilliseconds)
+        }
         settings[.data.sweepAge] = .milliseconds(effectiveSweepAge)
         settings[.data.staleUploadsExpiry] = .milliseconds(staleUploadsExpiryMilliseconds)
         settings[.data.lifecycleDay] = .milliseconds(VersionWorkload.dayMilliseconds)

@@ -75,7 +75,9 @@ final class ErasureWorkload: @unchecked Sendable {
         try expect("conversion has ended") { converter.runningCount == 0 }
         let policy = state?.erasureProfile
         for (chunk, bytes) in simulation.inspect().objectChunks.sorted(by: { $0.key < $1.key }) {
-            let isLarge = policy.map { bytes > ($0.dataCount - 1) * Limits.blockBytes } ?? false
+            let isLarge: Bool =
+                StripeLayout.smallChunkBytes.contains(bytes)
+                || policy.map { bytes > ($0.dataCount - 1) * Limits.blockBytes } == true
             if chunk.profile != (isLarge ? policy : nil) {
                 throw CheckFailure(text: "chunk \(chunk) of \(bytes) bytes was not converted")
             }

@@ -42,6 +42,8 @@ package struct Scenario: Sendable {
     /// The only node that `wrongClock` faults hit: two wrong clocks may end a retention early.
     var wrongClock = "gateway-1"
     var rpcFaults = RPCFault.Settings()
+    /// Each run draws its `UNDO_WINDOW` from these, in milliseconds; 0 is off.
+    var undoWindows: [Int64] = [0]
     /// Changes the scenario at random for each seed.
     var variation: (@Sendable (inout Scenario, inout SeededRandom) -> Void)?
 
@@ -77,6 +79,8 @@ package struct Scenario: Sendable {
         package var migrates = false
         /// The source of that migration is stopped, and its verified keys are deleted.
         package var reclaims = false
+        /// Whether an ``UndoWorkload`` runs beside them.
+        package var undoes: Bool = false
         /// Whether a ``SoleClient`` runs too, which has a bucket to itself.
         package var hasSole = true
         /// Whether that client verifies new metadata and refused completions at once, and starts
@@ -128,6 +132,8 @@ package struct Scenario: Sendable {
         var scenario = self
         var random = SeededRandom(seed: seed ^ 0x73_7761_726d)
         variation?(&scenario, &random)
+        scenario.settings.undoWindowMilliseconds =
+            scenario.undoWindows.randomElement(using: &random) ?? 0
         return scenario
     }
 

@@ -9,6 +9,7 @@ extension Scenario {
         $0.faultIntervals = 2_000...8_000
         $0.downtimes = 1_500...14_000
         $0.settings.deliversChanges = true
+        $0.undoWindows = occasionalUndo
         $0.settings.storageCount = 3
         $0.settings.gatewayCount = 3
         $0.settings.rangeCount = 2

@@ -70,6 +70,7 @@ extension Scenario {
     ) -> Scenario {
         Scenario(name, purpose, faults) {
             $0.erasure = script
+            $0.undoWindows = occasionalUndo
             $0.faultIntervals = 1_000...6_000
             $0.lateOneIn = nil
             $0.clients.count = 3

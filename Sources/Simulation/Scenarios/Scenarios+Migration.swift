@@ -17,6 +17,7 @@ extension Scenario {
             $0.faultIntervals = 2_000...8_000
             $0.downtimes = 1_500...12_000
             $0.clients.migrates = true
+            $0.undoWindows = occasionalUndo
             $0.clients.reclaims = reclaims
             $0.clients.count = 1
             $0.clients.pauseMax = 1_000

@@ -9,6 +9,7 @@ extension Scenario {
             $0.downtimes = 1_000...30_000
             $0.seconds = 90
             $0.clients.keys = 60
+            $0.undoWindows = occasionalUndo
         },
         Scenario(
             "replacement", "every storage node is replaced, one after the other",
@@ -29,6 +30,7 @@ extension Scenario {
             $0.downtimes = 2_000...30_000
             $0.seconds = 90
             $0.clients.keys = 40
+            $0.undoWindows = occasionalUndo
         },
         Scenario(
             "churn", "partitions move while copies of what was just written are missing",

@@ -24,6 +24,7 @@ extension Scenario {
     ) -> Scenario {
         Scenario(name, purpose, []) {
             $0.recovery = procedure
+            $0.undoWindows = occasionalUndo
             $0.clients.count = 3
             $0.clients.pauseMax = 1_000
             $0.clients.sizes = [40, 20_000]

@@ -52,5 +52,6 @@ extension Scenario {
         clients.uploadPercent = any(of: [0, 8, 25])
         clients.bucketPercent = any(of: [0, 9, 40])
         clients.isThorough = true
+        undoWindows = Self.occasionalUndo
     }
 }

@@ -19,6 +19,7 @@ extension Scenario {
             $0.faultIntervals = 2_000...8_000
             $0.downtimes = 1_500...12_000
             $0.clients.usesVersions = true
+            $0.undoWindows = occasionalUndo
             $0.clients.count = 3
             $0.clients.pauseMax = 1_000
             $0.clients.keys = 3

@@ -4,7 +4,7 @@ extension Scenario {
     /// The scenarios among which a seed chooses if none is named.
     package static let all =
         ofClusters + ofCoordinators + ofMoves + ofRPCFaults + ofSwarms + ofRecovery + ofVersions
-        + ofErasure + [migration, reclaim, delivery]
+        + ofErasure + [migration, reclaim, delivery, undo]
 
     /// The general scenarios: client workloads, and faults of any node, disk or clock.
     private static let ofClusters: [Scenario] = [

@@ -26,6 +26,12 @@ import Testing
         #expect(report.disasterCount > 1, "\(report)")
     }
 
+    @Test func `rewinds under faults bring back the objects of their instants`() throws {
+        let report: SimulationReport = try run("undo", 3).perform()
+        #expect(report.operations.contains("rewinds: "), "\(report)")
+        #expect(report.disasterCount > 1, "\(report)")
+    }
+
     @Test(arguments: ["mixed", "ambush-moves"])
     func `the same seed reproduces a run to the last step`(scenario: String) throws {
         let first = try run(scenario, 5).perform()
