@@ -149,7 +149,7 @@ extension ObjectService {
     private func fence(_ bucket: BucketInfo) async throws(ObjectStoreError) {
         var fence = ProtoFenceBucket()
         fence.bucket = bucket.id.rawValue
-        fence.deleted = recordForUndo(of: bucket)
+        fence.deleted = try await recordForUndo(of: bucket)
         let deadline = MonotonicTime(
             milliseconds: clocks.monotonic.milliseconds + ObjectStoreLimits.bucketFenceTimeout)
         while clocks.monotonic < deadline {

@@ -89,6 +89,8 @@ package struct RemovedObject: Codable, Sendable, Equatable {
 package struct RemovedObjectList: Codable, Sendable, Equatable {
     package var bucket: UndoBucket
     package var objects: [RemovedObject]
+    /// Deleted buckets that have had the same name; only on the first page.
+    package var earlierBuckets: [UndoBucket]?
     /// The parameter `after` for the next page; `nil` on the last.
     package var next: String?
 
@@ -180,7 +182,7 @@ package struct UndoPage: Codable, Sendable, Equatable {
     package var failures: [Failure] = []
     /// What an operator should know before confirming.
     package var notes: [String] = []
-    /// Keys that a restore should bring back may have been dropped for lack of space.
+    /// The history does not reach back to a restore's time, so keys may stay missing.
     package var isIncomplete: Bool = false
     /// The cursor of the first page, with which a client carries out what a dry run has shown.
     package var start: String?
@@ -211,8 +213,12 @@ package struct UndoPage: Codable, Sendable, Equatable {
 package struct UndoWindowChange: Codable, Sendable, Equatable {
     /// A duration, `off`, or `default` for the cluster's `UNDO_WINDOW`.
     package var window: String
+    /// Allows a shorter window for a bucket that has removed objects, which may be destroyed.
+    package var confirmed: Bool?
 
-    package init(window: String) { self.window = window }
+    package init(window: String, confirmed: Bool) {
+        (self.window, self.confirmed) = (window, confirmed)
+    }
 }
 
 /// The history of all buckets, for `dstnode status`.

@@ -1,15 +1,9 @@
 """One NODE_TYPE=all node on a small or shared volume: its capacity, and what works when it is full."""
 
-import itertools
-import os
 import shutil
-import subprocess
 import unittest
-from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pytest
-from botocore.exceptions import ClientError
 
 from cluster import wait_until
 from content import MIB

@@ -89,6 +89,10 @@ class LostCopies(OwnClusterCase):
         s3.delete_bucket(Bucket="lost")
         wait_for_chunks(self.cluster, 3)
 
+        for name in ("s1", "s2", "s3"):
+            self.cluster.node(name).terminate()
+        plan = ("undo", "restore", "lost", "--since", "1h", "--dry-run")
+        wait_until("the refusal", lambda: "storage nodes are down" in self.cluster.dstnode(*plan).stderr)
         self.replace_disk("s1")
         run(self.cluster, "fsck", code=None)
         wait_for_chunks(self.cluster, 3)
@@ -108,6 +112,8 @@ class SmallDisk(VolumeCase):
     def setUp(self):
         super().setUp()
         self.node.environment["UNDO_WINDOW"] = "3d"
+        # As by default. This timeout also covers sending a body, which stalls while a write waits for space.
+        self.client = self.cluster.s3(attempts=1, connect_timeout=60)
         self.mount("-t", "tmpfs", "-o", "size=600m", "tmpfs")
         self.start()
 
@@ -137,5 +143,17 @@ class SmallDisk(VolumeCase):
         self.assertTrue(self.put("old", old))
         self.client.delete_object(Bucket=BUCKET, Key="old")
         wait_until("the history counts as free", lambda: self.cluster.status()["space"]["usableBytes"] > len(new))
+        # With undo off, too, the space would be free only after the grace period and a heartbeat.
+        time.sleep(4)
         self.assertTrue(self.put("new", new))
         self.assertTrue(undo(self.cluster, "restore", BUCKET, "--since", "1h", code=2)["isIncomplete"])
+
+    def test_inline_objects_give_way_to_chunks(self):
+        self.node.terminate()
+        self.node.environment["GARBAGE_GRACE"] = "10m"
+        self.cluster.start()
+        put_many(self.cluster, BUCKET, [f"small-{number % 50}" for number in range(12_000)], size=8000)
+        inline = self.cluster.status()["undo"]["bytes"]
+        size = self.cluster.status()["space"]["usableBytes"] + inline // 2
+        self.assertTrue(self.put("large", bytes(size)))
+        self.assertLess(self.cluster.status()["undo"]["bytes"], inline)

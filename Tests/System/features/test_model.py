@@ -33,7 +33,8 @@ def with_seeds(seeds):
 class ModelCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.minio, cls.counts = MinIO(), collections.Counter()
+        # Its scanner would count objects that the model then deletes, and a migration would call those missing.
+        cls.minio, cls.counts = MinIO(_MINIO_SCANNER="off"), collections.Counter()
         cls.addClassCleanup(cls.minio.close)
         cls.client = cls.minio.start().client()
 

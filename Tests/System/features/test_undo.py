@@ -11,7 +11,7 @@ from all_in_one import AllInOneCluster
 from cluster import wait_until
 from content import MIB, content
 from event_receivers import Webhook
-from rollback import metric
+from rollback import metric, put_many
 from targets import add_target, run, subscribe
 from undo_case import delete_bucket, instant, keys, state, undo
 
@@ -54,7 +54,7 @@ class UndoCase(AccessCase):
         self.alice.delete_objects(Bucket=bucket, Delete={"Objects": objects})
 
 
-@pytest.mark.core
+@pytest.mark.core("undo")
 class Changes(UndoCase):
     def test_restore_touches_only_missing_keys(self):
         for bucket in (self.new_bucket(), self.versioned_bucket()):
@@ -117,6 +117,7 @@ class Changes(UndoCase):
             delete_bucket(self.alice, bucket)
             self.assertIn(bucket, [entry["name"] for entry in self.undo("list")["buckets"] if "deletedMilliseconds" in entry])
             self.undo("restore", bucket, "--since", since)
+            self.assertFalse(self.undo("restore", f"{bucket}/dir/", "--since", "1h")["isIncomplete"])
             self.assertEqual(state(self.alice, bucket), before)
             self.assertEqual(self.alice.get_bucket_versioning(Bucket=bucket).get("Status"), versioning)
             with self.refused():
@@ -124,6 +125,21 @@ class Changes(UndoCase):
             delete_bucket(self.alice, bucket)
             self.undo("rewind", bucket, "--at", since)
             self.assertEqual(state(self.alice, bucket), before)
+
+    def test_a_deleted_bucket_returns_with_its_protections(self):
+        s3, bucket = self.alice, {"Bucket": self.new_bucket(ObjectOwnership="BucketOwnerEnforced")}
+        rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "AES256"}, "BucketKeyEnabled": True}
+        s3.put_public_access_block(**bucket, PublicAccessBlockConfiguration={"BlockPublicPolicy": True})
+        s3.put_bucket_encryption(**bucket, ServerSideEncryptionConfiguration={"Rules": [rule]})
+
+        def protections():
+            reads = (s3.get_public_access_block, s3.get_bucket_ownership_controls, s3.get_bucket_encryption)
+            return [read(**bucket) | {"ResponseMetadata": None} for read in reads]
+
+        before = protections()
+        s3.delete_bucket(**bucket)
+        self.undo("restore", bucket["Bucket"], "--since", "1h")
+        self.assertEqual(protections(), before)
 
     def test_a_new_owner_of_the_name_gets_nothing(self):
         bucket = self.new_bucket()
@@ -141,6 +157,8 @@ class Changes(UndoCase):
         before = self.fill(bucket)
         delete_bucket(self.alice, bucket)
         self.alice.create_bucket(Bucket=bucket, ACL="public-read")
+        (earlier,) = self.undo("list", bucket)["earlierBuckets"]
+        self.assertIn(f"--id {earlier['id']}", run(self.cluster, "undo", "list", bucket).stdout)
         self.assertIn("not private", self.undo("restore", bucket, "--since", "1h", code=1))
         self.alice.put_bucket_acl(Bucket=bucket, ACL="private")
         self.undo("restore", bucket, "--since", "1h")
@@ -168,6 +186,9 @@ class Limits(UndoCase):
         self.alice.put_object(Bucket=bucket, Key="c", Body=b"x")
         done = self.undo("restore", bucket, "--since", "1h", code=1)
         self.assertEqual(done["failures"], [{"key": "b", "reason": "the bucket's quota would be exceeded"}])
+        run(self.cluster, "bucket", "quota", bucket, "--objects", "none")
+        again = self.undo("restore", bucket, "--since", "1h")
+        self.assertEqual((again["restored"], again["time"]), (1, done["time"]))
 
         bucket = self.new_bucket(self.carol)
         for key in "ab":
@@ -202,6 +223,18 @@ class Limits(UndoCase):
         self.assertEqual((current["Body"].read(), current["ObjectLockMode"]), (b"first", "GOVERNANCE"))
         self.assertEqual(self.alice.get_object(Bucket=bucket, Key="k", VersionId=second)["Body"].read(), b"second")
 
+    def test_a_copied_version_has_its_lock(self):
+        bucket, until = self.new_bucket(ObjectLockEnabledForBucket=True), datetime.now(UTC).replace(microsecond=0) + timedelta(days=1)
+        lock = {"ObjectLockMode": "COMPLIANCE", "ObjectLockRetainUntilDate": until, "ObjectLockLegalHoldStatus": "ON"}
+        self.alice.put_object(Bucket=bucket, Key="k", Body=b"first", **lock)
+        at = instant()
+        self.alice.put_object(Bucket=bucket, Key="k", Body=b"second")
+        self.undo("rewind", bucket, "--at", at)
+        current = self.alice.head_object(Bucket=bucket, Key="k")
+        self.assertEqual({name: current.get(name) for name in lock}, lock)
+        self.undo("rewind", bucket, "--at", at, "--to", f"{bucket}-copy")
+        self.assertFalse(lock.keys() & self.alice.head_object(Bucket=f"{bucket}-copy", Key="k").keys())
+
     def test_a_restore_has_events(self):
         with Webhook() as hook:
             arn = add_target(self.cluster, "hook", "webhook", hook.url)["arn"]
@@ -219,6 +252,7 @@ class Limits(UndoCase):
 
                 wait_until("the event", created)
 
+    @pytest.mark.core("undo")
     def test_a_purge_makes_earlier_instants_incomplete(self):
         bucket = self.new_bucket()
         before, at = self.fill(bucket), instant()
@@ -232,13 +266,28 @@ class Limits(UndoCase):
         self.undo("purge", bucket)
         self.assertIn("no deleted one", self.undo("list", bucket, code=1))
 
+    def test_a_selection_leaves_an_interrupted_run_on_record(self):
+        bucket, names = "interrupted", [f"{number:04}" for number in range(1100)]
+        self.cluster.s3().create_bucket(Bucket=bucket)
+        put_many(self.cluster, bucket, names, size=1)
+        for part in (names[:1000], names[1000:]):
+            self.cluster.s3().delete_objects(Bucket=bucket, Delete={"Objects": [{"Key": key} for key in part]})
+        self.assertIn("next", self.admin("POST", f"/undo/{bucket}/restore", {"time": "1h"}))
+        unfinished = self.undo("list", f"{bucket}/none")["bucket"]["unfinished"]
+        self.assertEqual(self.admin("POST", f"/undo/{bucket}/restore", {"time": "1h", "keys": names[-1:]})["restored"], 1)
+        self.assertIn(unfinished, str(self.cluster.status()["notes"]))
+        self.undo("restore", bucket, "--since", "1h")
+        self.assertNotIn(unfinished, str(self.cluster.status().get("notes")))
+        self.assertEqual(keys(self.cluster.s3(), bucket), names)
+
     def test_windows_and_the_hold(self):
         bucket = self.new_bucket()
         self.assertEqual(self.cluster.status()["undo"]["windowMilliseconds"], 3 * 86_400_000)
         self.fill(bucket)
         self.delete_all(bucket)
         run(self.cluster, "hold", "set")
-        self.undo("window", bucket, "1s")
+        self.assertIn("--yes", run(self.cluster, "undo", "window", bucket, "1s", code=1).stderr)
+        self.undo("window", bucket, "1s", "--yes")
         self.assertIn("on hold", self.undo("purge", bucket, code=1))
         # Longer than the window and a round of the worker together.
         time.sleep(3.5)
@@ -247,6 +296,8 @@ class Limits(UndoCase):
         self.assertGreaterEqual(metric(self.cluster.nodes[0], "dst_undo_complete_seconds"), 0)
         run(self.cluster, "hold", "release")
         wait_until("expiry", lambda: self.undo("list", bucket)["bucket"]["versions"] == 0)
+        self.assertTrue(self.undo("restore", bucket, "--since", "1h", code=2)["isIncomplete"])
+        self.undo("restore", bucket, "--since", "1h", "--accept-incomplete")
         self.undo("window", bucket, "off")
         self.fill(bucket)
         self.delete_all(bucket)

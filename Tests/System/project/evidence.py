@@ -62,6 +62,7 @@ DELETIONS = {
     "force-delete": Topic("MinIO's forced delete of a bucket"),
     "lifecycle": Topic("lifecycle rules", scenarios="retention"),
     "garbage": Topic("garbage collection and the sweep", scenarios="garbage"),
+    "undo": Topic("the undo history's expiry, `undo rewind` and `undo purge`", scenarios="undo"),
     "hold": Topic("`hold release` and `hold set --accept-rollback`"),
     "node-remove": Topic("`node drain` and `node remove`", scenarios="drain"),
     "force-remove": Topic("`node remove --force`"),

@@ -421,7 +421,7 @@ class DevCluster:
 
 def s3_client(
     endpoint, access_key, secret_key, attempts=5, addressing="path", read_timeout=60, verify=None,
-    **options
+    connect_timeout=5, **options
 ):
     """A client that asks at most `attempts` times; `verify` names its certificate authorities."""
     import boto3
@@ -430,7 +430,7 @@ def s3_client(
     config = Config(
         retries={"total_max_attempts": attempts, "mode": "standard"},
         s3={"addressing_style": addressing},
-        connect_timeout=5,
+        connect_timeout=connect_timeout,
         read_timeout=read_timeout,
         max_pool_connections=32,
         **options,

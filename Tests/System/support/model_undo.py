@@ -180,7 +180,7 @@ class Undo(Steps):
         moment, outcomes = history.moments[request.index], {key: self.outcomes(request, key) for key in run.keys}
         arguments = [request.verb, self.path(request.bucket, request.prefix), TIME_FLAGS[request.verb], moment.instant]
         arguments += ["--to", run.names[request.into]] * (request.into != request.bucket)
-        arguments += ["--accept-incomplete"] * (request.verb == "rewind" and request.index < history.complete_from)
+        arguments += ["--accept-incomplete"] * (request.index < history.complete_from)
         run.note(f"{site.title} {' '.join(arguments)}, after line {run.line_at[moment.tick]}")
         first_event, started = len(run.webhook.events()), now()
         report = json.loads(site.run("undo", *arguments, "--yes", "--json").stdout)
@@ -242,15 +242,26 @@ class Undo(Steps):
         has_new_time = self.is_replicated(bucket)
         assert not has_new_time or stamp.modified >= started[:19], f"{where} has an old time, {stamp}"
         tick, expected = run.tick(), []
-        for wanted in filter(None, allowed):
-            # A new version has no lock. The stamp is unknown if no listing of a site has had the version.
-            version = Version(key, version_id, tick, wanted.body, wanted.label, wanted.tags)
+        for wanted, lock in self.with_locks(bucket, allowed):
+            version = Version(key, version_id, tick, wanted.body, wanted.label, wanted.tags, *lock)
+            # The stamp is unknown if no listing of a site has had the version.
             old = run.stamps.get(wanted.time, stamp)
             expected.append((described(version), old._replace(modified=stamp.modified) if has_new_time else old))
             if expected[-1] == (found, stamp):
                 model.add(version)
                 return version
         raise AssertionError(f"{where} is {found, stamp}, not one of {expected}")
+
+    def with_locks(self, bucket, allowed):
+        """A version that an earlier undo has brought back returns with the lock that it has got since."""
+        for wanted in filter(None, allowed):
+            if bucket == "copy":
+                yield wanted, (False, None)
+                continue
+            versions = self.state.buckets[bucket].history(wanted.key)
+            is_gone = all(version.time != wanted.time for version in versions)
+            for holder in [wanted, *(v for v in versions if is_gone and (v.body, v.label) == (wanted.body, wanted.label))]:
+                yield wanted, (holder.hold, holder.retention)
 
     def check_event(self, bucket, key, version, first_event):
         kind = "s3:ObjectCreated:" if version and not version.is_marker else "s3:ObjectRemoved:"

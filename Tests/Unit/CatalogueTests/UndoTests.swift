@@ -32,7 +32,7 @@ struct UndoTests {
 
     @discardableResult
     private func trim(_ fill: (inout ProtoTrimHistory) -> Void = { _ in }) throws -> UInt32 {
-        var trim = ProtoTrimHistory.with { ($0.nowMs, $0.graceMs) = (bucket.make.time, 60_000) }
+        var trim = ProtoTrimHistory.with { ($0.timeMs, $0.graceMs) = (bucket.make.time, 60_000) }
         fill(&trim)
         return try change(.trim(trim)).deletedCount
     }
@@ -121,7 +121,7 @@ struct UndoTests {
             $0.evictsRecent = true
         }
         #expect(try count == 2 && history().versions == 1)
-        #expect(try history().evictedUs > 0 && history().evictedDeletionUs == 0)
+        #expect(try history().evictedUs > 0)
     }
 
     @Test func `one clock that is ahead expires nothing, also after its correction`() throws {

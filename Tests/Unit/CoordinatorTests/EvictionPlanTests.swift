@@ -7,14 +7,15 @@ import Testing
 
 struct EvictionPlanTests {
     private let histories: [ProtoHistory] = [1500, 100].map { bytes in
-        .with { ($0.chunkBytes, $0.catalogueBytes) = (bytes, 1600 - bytes) }
+        .with { ($0.chunkBytes, $0.catalogueBytes) = (bytes << 20, (1600 - bytes) << 20) }
     }
 
+    /// In MiB.
     private func kept(_ plan: inout EvictionPlan, _ pressure: EvictionPlan.Pressure, at: UInt64)
         -> Int64?
     {
         let trim = plan.trim(of: histories, under: pressure, at: MonotonicTime(milliseconds: at))
-        return trim.hasBytesKept ? trim.bytesKept : nil
+        return trim.hasBytesKept ? trim.bytesKept >> 20 : nil
     }
 
     @Test func `the largest histories are cut first`() {
@@ -30,7 +31,7 @@ struct EvictionPlanTests {
         let levels = [10_000, 11_000, 12_000, 14_000, 16_000].map {
             kept(&plan, .init(storage: .critical), at: $0)
         }
-        #expect(levels == [1299, 1299, 1099, 699, 0])
+        #expect(levels == [1299, 1299, 1099, 699, 2])
     }
 
     @Test func `a coordinator's disk goes by the size of the rows`() {
@@ -39,6 +40,16 @@ struct EvictionPlanTests {
         let trim = plan.trim(of: histories, under: .init(coordinators: .critical), at: now)
         #expect(histories.map { trim.bytes(of: $0) > trim.bytesKept } == [false, true])
         #expect(trim.evictsRecent)
+    }
+
+    @Test func `recent inline objects give way to chunks on a shared disk, as the last resort`() {
+        var plan = EvictionPlan()
+        let pressure = EvictionPlan.Pressure(storage: .critical, rowsDisplaceChunks: true)
+        let trims = (0..<6).map {
+            plan.trim(of: histories, under: pressure, at: MonotonicTime(milliseconds: $0 * 2000))
+        }
+        #expect(trims.map(\.evictsRecent) == [false, false, false, false, true, false])
+        #expect(trims.allSatisfy { $0.countsCatalogue && $0.countsChunks != $0.evictsRecent })
     }
 
     @Test func `a disk is short below a quarter of what it can take`() {

@@ -21,6 +21,7 @@ struct BackupCoverageTests {
             "garbage", "garbage_pins", "repairs", "repair_index", "census", "damaged",
             "conversions",
         ],
+        "the undo history: a restored bucket begins a new one": ["histories", "removed"],
         "derived from exported rows": ["user_buckets", "named", "layouts", "bucket_profiles"],
         "queued changes: the restore reports them, and a scan finds pending versions": [
             "changes", "dropped_queues",

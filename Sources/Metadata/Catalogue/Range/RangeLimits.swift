@@ -57,11 +57,10 @@ enum RangeLimits {
                 ?? completed(command.parts)
         case .abortUpload(let command):
             return key(command.key) ?? id(command.upload, "upload")
-        case .fenceBucket, .confirmFence: return nil
+        case .fenceBucket, .confirmFence, .raiseSweepFence, .controlConsumer: return nil
         case .garbageDone(let command): return rows(command.rows)
         case .garbagePartsDone(let command): return rows([command.row])
         case .repairDone(let command): return rows(command.rows)
-        case .raiseSweepFence, .controlConsumer: return nil
         case .raiseFeatureVersion(let command): return UndoLimits.window(command.undoWindowMs)
         case .changeHistory(let command): return UndoLimits.violation(by: command)
         case .applyUndo(let command): return UndoLimits.violation(by: command)

@@ -9,7 +9,7 @@ struct HistoryClock {
     private static let microsecondsMax: Int64 = 1 << 61
 
     /// The time of the last command.
-    var now: Int64 = 0
+    var latest: Int64 = 0
     /// By how much this clock is ahead of the wall clock, since ``steppedAt`` and before.
     var offset: Int64 = 0
     var formerOffset: Int64 = 0
@@ -23,12 +23,12 @@ struct HistoryClock {
     mutating func advance(toWallMilliseconds milliseconds: Int64) {
         // The middle of the millisecond is closest to the true time.
         let wall: Int64 = Self.microseconds(milliseconds) + 500
-        if wall + offset < now - Self.toleranceMicroseconds {
+        if wall + offset < latest - Self.toleranceMicroseconds {
             formerOffset = offset
-            offset = min(now + 1 - wall, Self.microsecondsMax)
-            steppedAt = now + 1
+            offset = min(latest + 1 - wall, Self.microsecondsMax)
+            steppedAt = latest + 1
         }
-        now = max(now + 1, wall + offset)
+        latest = max(latest + 1, wall + offset)
     }
 
     func time(ofWall microseconds: Int64) -> Int64 {

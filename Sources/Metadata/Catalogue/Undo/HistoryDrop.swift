@@ -34,11 +34,7 @@ struct HistoryDrop {
         try range.replace(removed, by: nil, in: &history)
         history.completeUs = max(history.completeUs, removed.removedAt)
         rowCount += 1
-        guard isEviction else { return }
-        history.evictedUs = removed.removedAt
-        if removed.holdsObject, removed.cause != .overwritten {
-            history.evictedDeletionUs = removed.removedAt
-        }
+        if isEviction { history.evictedUs = removed.removedAt }
     }
 
     /// Keeps the row, so that a rewind reports the loss instead of deleting the key.

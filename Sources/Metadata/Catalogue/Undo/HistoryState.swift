@@ -16,7 +16,7 @@ struct HistoryState {
         windowMs = try read(.undoWindow)
         enabledAt = try read(.undoEnabledAt)
         clock = HistoryClock(
-            now: try read(.historyClock), offset: try read(.historyOffset),
+            latest: try read(.historyClock), offset: try read(.historyOffset),
             formerOffset: try read(.historyFormerOffset), steppedAt: try read(.historySteppedAt))
     }
 
@@ -56,7 +56,6 @@ struct HistoryState {
             history.effectiveWindowMs > 0 ? clock.wall(completeSince(stored)) : .max
         if stored.oldestUs > 0 { history.oldestUs = clock.wall(agingSince(stored.oldestUs)) }
         history.evictedUs = clock.wall(stored.evictedUs)
-        history.evictedDeletionUs = clock.wall(stored.evictedDeletionUs)
         history.returnedUs = clock.wall(stored.returnedUs)
         if stored.hasDeleted { history.deleted.deletedUs = clock.wall(stored.deleted.deletedUs) }
         return history
@@ -71,12 +70,12 @@ extension StoreWriter {
         guard registers[.hasHistory] != 0 else { return 0 }
         var clock: HistoryClock = try HistoryState(in: self).clock
         clock.advance(toWallMilliseconds: clocks.leaderIfKnown)
-        registers[.historyClock] = clock.now
-        if clock.steppedAt == clock.now {
+        registers[.historyClock] = clock.latest
+        if clock.steppedAt == clock.latest {
             registers[.historyOffset] = clock.offset
             registers[.historyFormerOffset] = clock.formerOffset
             registers[.historySteppedAt] = clock.steppedAt
         }
-        return clock.now
+        return clock.latest
     }
 }

@@ -24,7 +24,7 @@ extension RangeChange {
         case .returnAs(let id): return try bringBack(history, as: id)
         case .beginRun(let run):
             if try isFenced(command.bucket) { return RangeResult(.noSuchBucket) }
-            history.unfinished = run
+            if !run.command.isEmpty { history.unfinished = run }
             history.clearDeleted()
         case .endRun(let name):
             guard history.hasUnfinished, history.unfinished.command == name else { return .done }
@@ -79,7 +79,7 @@ extension RangeChange {
         let state = try HistoryState(in: writer)
         let window: Int64 = HistoryClock.microseconds(state.window(of: history))
         let now: Int64 = min(
-            historyTime, state.clock.time(ofWall: HistoryClock.microseconds(trim.nowMs)))
+            historyTime, state.clock.time(ofWall: HistoryClock.microseconds(trim.timeMs)))
         func isExpired(_ time: Int64) -> Bool { window == 0 || time + window <= now }
         var drop = HistoryDrop(self, history, graceMilliseconds: trim.graceMs)
         while !drop.isFull, let oldest = try histories.oldest(of: history.id) {
@@ -161,12 +161,7 @@ extension RangeChange {
         try table.save(usage)
         var history: ProtoHistory = former
         (history.bucket, history.returnedUs) = (id, historyTime)
-        if former.returnedUs == 0 {
-            // The system range will show the time of the return as that of the creation.
-            let created: Int64 = try HistoryState(in: writer).clock.time(
-                ofWall: HistoryClock.microseconds(deleted.createdMs))
-            history.completeUs = max(history.completeUs, min(created, historyTime))
-        }
+        if former.returnedUs == 0 { history.createdMs = deleted.createdMs }
         try histories.removeHistory(of: former.bucket)
         try histories.save(history)
         return .done

@@ -34,7 +34,12 @@ extension RangeReader {
             if history.hasDeleted || !query.onlyDeleted,
                 ["", history.deleted.name].contains(query.deletedName)
             {
-                histories.append(history)
+                var listed: ProtoHistory = history
+                // Only the return of a bucket needs its largest document, and asks by name.
+                if query.deletedName.isEmpty, listed.hasDeleted {
+                    listed.deleted.encryption = Data()
+                }
+                histories.append(listed)
             }
             return true
         }
@@ -45,7 +50,7 @@ extension RangeReader {
     func historyTotals() throws(SQLiteError) -> [UInt8] {
         let state = try HistoryState(on: connection)
         var totals = ProtoHistoryTotals()
-        totals.clockUs = state.clock.wall(state.clock.now)
+        totals.clockUs = state.clock.wall(state.clock.latest)
         if state.windowMs > 0 { totals.completeUs = state.reported(ProtoHistory()).completeUs }
         try forEachHistory(state, from: 0) { history in
             totals.versions += history.versions

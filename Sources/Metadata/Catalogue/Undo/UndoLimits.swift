@@ -6,6 +6,8 @@ import Messages
 enum UndoLimits {
     /// Fits a command line with the longest prefix, each byte escaped.
     private static let runBytesMax: Int = 8 << 10
+    /// Fits three documents, one of them with the longest KMS key id, each byte escaped.
+    private static let deletedBucketBytesMax: Int = 32 << 10
 
     static func window(_ milliseconds: Int64) -> String? {
         UndoWindow.isValid(milliseconds) ? nil : "the undo window is out of range"
@@ -14,9 +16,8 @@ enum UndoLimits {
     /// The fields that feature version 6 has added to older commands.
     static func additions(in kind: ProtoRangeCommand.OneOf_Kind) -> String? {
         guard case .fenceBucket(let command) = kind else { return nil }
-        let texts: [String] = [command.deleted.name, command.deleted.owner]
-        return texts.allSatisfy { $0.utf8.count <= CatalogueLimits.textBytesMax }
-            ? nil : "a name is too long"
+        return encode(command.deleted).count <= deletedBucketBytesMax
+            ? nil : "the record of the bucket is too large"
     }
 
     static func violation(by command: ProtoChangeHistory) -> String? {

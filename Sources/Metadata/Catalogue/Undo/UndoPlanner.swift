@@ -95,6 +95,8 @@ struct UndoPlanner {
         step.action = .copy
         if query.exports {
             step.head.clearAccess()
+            step.head.clearRetention()
+            step.head.legalHold = .none
         } else if let removed = holder.removed {
             (step.action, step.holder) = (.move, removed.number)
         } else if !bucket.isVersioned {
@@ -106,21 +108,19 @@ struct UndoPlanner {
             // buckets with either get a copy.
             (step.action, step.markers, step.head.version) = (.unhide, markers, holder.version.id)
         }
-        if step.action == .copy {
-            // The version that is copied keeps its own lock.
-            step.head.clearRetention()
-            if !query.omitsBodies { step.body = try bucket.versions.body(of: holder.version) }
+        if step.action == .copy, !query.omitsBodies {
+            step.body = try bucket.versions.body(of: holder.version)
         }
         return step
     }
 
-    /// The encryption, ACL and retention are the holder's, which has seen every later edit.
+    /// The encryption, ACL and lock are the holder's, which has seen every later edit.
     private func head(of holder: KeyTimeline.Entry, describedBy past: ProtoObjectHead)
         throws(SQLiteError) -> ProtoObjectHead
     {
         var head = try decode(ProtoObjectHead.self, holder.version.head)
         (head.headers, head.userMetadata) = (past.headers, past.userMetadata)
-        (head.modifiedMs, head.version, head.legalHold) = (past.modifiedMs, Data(), .none)
+        (head.modifiedMs, head.version) = (past.modifiedMs, Data())
         head.clearOrigin()
         head.clearReplication()
         // A deleted bucket returns private, and so do the objects that it had.

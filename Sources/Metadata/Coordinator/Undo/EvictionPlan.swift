@@ -11,10 +11,15 @@ struct EvictionPlan {
         var coordinators: ProtoSpacePressure = .none
         /// Chunks and the catalogue are known to share their disks.
         var isOneDisk: Bool = false
+        /// The history's rows, with their inline objects, take a notable share of a disk that a
+        /// storage node may share with a coordinator.
+        var rowsDisplaceChunks: Bool = false
 
         var highest: ProtoSpacePressure { .highest([storage, coordinators]) }
     }
 
+    /// So little would make no room for chunks, and may be all that a quiet bucket has.
+    static let sparedBytes: Int64 = 4 << 20
     /// Longer than a heartbeat takes to reach every coordinator.
     private static let cutMilliseconds: UInt64 = 2_000
     /// A cut takes this fraction of the history. While space is critical, each takes twice as much
@@ -36,14 +41,21 @@ struct EvictionPlan {
         if let last, now.milliseconds < last.at.milliseconds + Self.cutMilliseconds {
             return last.trim
         }
+        // All but the recent removals have been given up, and that was not enough.
+        let isLastResort: Bool =
+            pressure.storage == .critical && pressure.rowsDisplaceChunks && divisor == 1
+            && last?.trim.evictsRecent == false
         divisor = pressure.highest == .critical ? max(1, divisor / 2) : Self.firstDivisor
         var trim = ProtoTrimHistory()
-        trim.countsChunks = pressure.storage != .none || pressure.isOneDisk
-        trim.countsCatalogue = pressure.coordinators != .none
+        trim.countsChunks = !isLastResort && (pressure.storage != .none || pressure.isOneDisk)
+        trim.countsCatalogue = pressure.coordinators != .none || pressure.rowsDisplaceChunks
         // The chunks of a recent removal would wait for their grace period anyway.
-        trim.evictsRecent = pressure.coordinators == .critical
+        trim.evictsRecent = pressure.coordinators == .critical || isLastResort
         let sizes: [Int64] = histories.map(trim.bytes)
-        trim.bytesKept = Self.level(of: sizes, freeing: sizes.reduce(0, +) / divisor + 1)
+        let total: Int64 = sizes.reduce(0, +)
+        let spared: Int64 = pressure.coordinators == .critical ? 0 : min(total, Self.sparedBytes)
+        let cut: Int64 = min(total / (isLastResort ? 2 : divisor) + 1, total - spared)
+        trim.bytesKept = Self.level(of: sizes, freeing: cut)
         last = (trim, now)
         return trim
     }

@@ -18,6 +18,8 @@ struct HistoryWorker: Sendable {
     private static let commandsMax: Int = 16
     /// How long evicted chunks may take to leave the disks, and how long a write waits for that.
     private static let reclaimMilliseconds: Int64 = 20_000
+    /// Rows are worth evicting for chunks once they are this fraction of the chunks' size.
+    private static let notableRowDivisor: UInt64 = 64
     private static let logMilliseconds: UInt64 = 600_000
 
     private let context: CoordinatorContext
@@ -46,9 +48,9 @@ struct HistoryWorker: Sendable {
             histories.append((range, try await read(range)))
         }
         let all: [ProtoHistory] = histories.flatMap(\.all)
-        try await updateReport(all)
+        let pressure: EvictionPlan.Pressure = pressure(on: all)
+        try await updateReport(all, hasLargeRows: pressure.rowsDisplaceChunks)
         guard context.mirror.allowsDeletion else { return 0 }
-        let pressure: EvictionPlan.Pressure = pressure
         var trim = ProtoTrimHistory()
         if !isCollecting || pressure.highest == .critical {
             trim = plan.trim(of: all, under: pressure, at: context.clocks.monotonic)
@@ -96,16 +98,16 @@ struct HistoryWorker: Sendable {
         }
     }
 
-    private func updateReport(_ histories: [ProtoHistory]) async throws {
+    private func updateReport(_ histories: [ProtoHistory], hasLargeRows: Bool) async throws {
         let own: ProtoSpacePressure =
             histories.isEmpty ? .none : try await context.consensus.spacePressure()
         let age: Int64 = graceMilliseconds - Self.reclaimMilliseconds / 2
-        let hasChunks: Bool = histories.contains {
-            $0.chunkBytes > 0 && $0.hasRow(olderThan: age, at: context.clocks.wall)
-        }
+        let hasChunks: Bool =
+            histories.filter { $0.hasRow(olderThan: age, at: context.clocks.wall) }
+            .reduce(0) { $0 + $1.chunkBytes } > EvictionPlan.sparedBytes
         let canEvict: Bool =
             context.mirror.allowsDeletion
-            && (hasChunks || hasEvicted(within: UInt64(Self.reclaimMilliseconds)))
+            && (hasChunks || hasLargeRows || hasEvicted(within: UInt64(Self.reclaimMilliseconds)))
         report.state.withLock { $0 = (own, canEvict) }
     }
 
@@ -115,16 +117,25 @@ struct HistoryWorker: Sendable {
     }
 
     /// A node that is down takes no writes, so evicting would gain nothing for it.
-    private var pressure: EvictionPlan.Pressure {
+    private func pressure(on histories: [ProtoHistory]) -> EvictionPlan.Pressure {
         let state: ClusterState = context.follower.state
         func highest(of role: NodeRole) -> ProtoSpacePressure {
             .highest(
                 state.nodes(of: role).filter(\.isMember).compactMap { state.liveness[$0.id] }
                     .filter(\.isConfirmedUp).map(\.pressure))
         }
+        let coordinators = Set(state.nodes(of: .coordinator).filter(\.isMember).map(\.address))
+        let rowBytes = UInt64(clamping: histories.reduce(0) { $0 + $1.catalogueBytes })
+        let rowsDisplaceChunks: Bool = state.nodes(of: .storage).contains { node in
+            guard coordinators.contains(node.address), let report = state.liveness[node.id] else {
+                return false
+            }
+            return rowBytes
+                > max(UInt64(EvictionPlan.sparedBytes), report.usedBytes / Self.notableRowDivisor)
+        }
         return EvictionPlan.Pressure(
             storage: highest(of: .storage), coordinators: highest(of: .coordinator),
-            isOneDisk: state.isOneProcess)
+            isOneDisk: state.isOneProcess, rowsDisplaceChunks: rowsDisplaceChunks)
     }
 
     private mutating func apply(
@@ -134,7 +145,7 @@ struct HistoryWorker: Sendable {
         var trim: ProtoTrimHistory = limits
         // Without a second clock nothing expires, but eviction goes on.
         if histories.contains(where: { $0.hasExpired(at: now) }) {
-            trim.nowMs = (try? await clock.now())?.milliseconds ?? 0
+            trim.timeMs = (try? await clock.now())?.milliseconds ?? 0
         }
         let evicted: [ProtoHistory] = histories.filter {
             trim.hasBytesKept && trim.bytes(of: $0) > trim.bytesKept
@@ -142,7 +153,7 @@ struct HistoryWorker: Sendable {
         }.sorted { trim.bytes(of: $0) > trim.bytes(of: $1) }
         if !evicted.isEmpty { noteEviction() }
         let expired: [ProtoHistory] = histories.filter {
-            $0.hasExpired(at: WallTime(milliseconds: trim.nowMs))
+            $0.hasExpired(at: WallTime(milliseconds: trim.timeMs))
         }.sorted { $0.oldestUs < $1.oldestUs }
         var count: Int = 0
         for history in (evicted + expired).prefix(Self.commandsMax)

@@ -20,7 +20,7 @@ extension ObjectService {
     /// Gives a deleted bucket a new id in its range, and then its name again. It can be repeated
     /// after a failure at any point. The first `beginRun` confirms it.
     ///
-    /// - Parameter documents: Those of a new, private bucket.
+    /// - Parameter documents: Those that the bucket gets.
     package func bringBack(_ deleted: ProtoHistory, documents: [ProtoDocument] = [])
         async throws(ObjectStoreError) -> BucketInfo
     {
@@ -53,12 +53,27 @@ extension ObjectService {
         return UInt64.random(in: first...last, using: &random)
     }
 
-    /// What the bucket's range keeps of its name and owner when it is deleted.
-    func recordForUndo(of bucket: BucketInfo) -> ProtoDeletedBucket {
-        .with {
-            ($0.name, $0.owner) = (bucket.name, bucket.owner)
-            $0.createdMs = bucket.created.milliseconds
-            $0.ownerCreatedMs = cluster.snapshot.users[bucket.user]?.createdMs ?? 0
+    /// What the bucket's range keeps of the system range's records when the bucket is deleted.
+    func recordForUndo(of bucket: BucketInfo) async throws(ObjectStoreError) -> ProtoDeletedBucket {
+        let stored: ProtoBucket = try await checkedQuery(
+            system: .getBucket(.with { $0.name = bucket.name })
+        ).bucket
+        var record = ProtoDeletedBucket()
+        (record.name, record.owner) = (bucket.name, bucket.owner)
+        record.createdMs = bucket.created.milliseconds
+        record.ownerCreatedMs = cluster.snapshot.users[bucket.user]?.createdMs ?? 0
+        record.hasDefaultOwnership_p = !stored.omitsDefaultOwnership
+        record.hasDefaultBlock_p = !stored.omitsDefaultBlock
+        guard stored.isConfigured else { return record }
+        let query = ProtoGetDocuments.with { $0.bucket = bucket.id.rawValue }
+        for document in try await checkedQuery(system: .getDocuments(query)).documents.documents {
+            switch document.kind {
+            case .ownershipControls: record.ownershipControls = document.content
+            case .publicAccessBlock: record.publicAccessBlock = document.content
+            case .encryption: record.encryption = document.content
+            default: break
+            }
         }
+        return record
     }
 }

@@ -73,7 +73,8 @@ package struct UndoOperation: Sendable {
     }
 
     private static func planned(_ step: ProtoUndoStep) -> Change {
-        Change(step: step, failure: step.action == .unavailable ? "its bytes are lost" : nil)
+        Change(
+            step: step, failure: step.action == .unavailable ? "fsck has not found its bytes" : nil)
     }
 
     private static func reason(_ error: ObjectStoreError) -> String {

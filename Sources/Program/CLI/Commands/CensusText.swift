@@ -28,7 +28,7 @@ enum CensusText {
             "missingKey": "not checked: the gateway lacks its ENCRYPTION_KEY",
         ]
         let details = [
-            object.isRemoved == true ? "removed: `dstnode undo purge` drops it" : nil,
+            object.isRemoved == true ? "a removed version in the undo history" : nil,
             object.versionId.map { "version \($0)" }, object.uploadId.map { "upload \($0)" },
             object.part.map { "part \($0)" }, reasons[object.damage] ?? object.damage,
         ].compactMap { $0 }

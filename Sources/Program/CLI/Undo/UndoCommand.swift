@@ -36,6 +36,7 @@ struct UndoCommand: AsyncParsableCommand {
             let route = adminAPI.undo.list[path.bucket].with("prefix", path.prefix)
                 .with("since", since).with("id", id)
             var page: RemovedObjectList = try await client.call(route)
+            let earlier: [UndoBucket]? = page.earlierBuckets
             var objects: [RemovedObject] = page.objects
             var count: Int = 0
             while true {
@@ -48,8 +49,12 @@ struct UndoCommand: AsyncParsableCommand {
                 page = try await client.call(route.with("after", next))
                 objects += page.objects
             }
-            try options.show(result: RemovedObjectList(bucket: page.bucket, objects: objects)) {
+            (page.objects, page.earlierBuckets) = (objects, earlier)
+            try options.show(result: page) {
                 (count == 0 ? "nothing found\n" : "\n") + UndoText.summary(of: $0.bucket)
+                    + (earlier ?? []).map {
+                        "\nwith --id \($0.id), an earlier \(UndoText.summary(of: $0))"
+                    }.joined()
             }
         }
 
@@ -74,8 +79,8 @@ struct UndoCommand: AsyncParsableCommand {
             commandName: "restore", abstract: "Bring back keys that are missing now.",
             discussion: """
                 Touches no key that has an object. A deleted bucket returns, private. Exits with \
-                code 1 if a key could not be restored, and with code 2 if a lack of space has \
-                dropped some from the history. After an interruption, run it again.
+                code 1 if a key could not be restored, and with code 2 if the history does not \
+                reach back to the time. After an interruption, run it again.
                 """)
 
         @Option(help: ArgumentHelp("The keys that were removed since then.", valueName: "time"))
@@ -145,12 +150,15 @@ struct UndoCommand: AsyncParsableCommand {
         @Argument(help: "A duration from 1s to 365d, off, or default for UNDO_WINDOW.")
         var window: String
 
+        @Flag(help: "Shorten the window although the bucket has removed objects.")
+        var yes: Bool = false
+
         @OptionGroup var options: ReportOptions
 
         func run() async throws {
+            let change = UndoWindowChange(window: window, confirmed: yes)
             try await options.show(
-                adminAPI.undo.setWindow[bucket].sending(UndoWindowChange(window: window)),
-                text: UndoText.summary)
+                adminAPI.undo.setWindow[bucket].sending(change), text: UndoText.summary)
         }
     }
 }
@@ -212,8 +220,8 @@ struct UndoChangeOptions: ParsableArguments {
         }.run()
         guard total.isIncomplete, !acceptIncomplete else { return }
         Terminal.printError(
-            "some keys may stay missing: a lack of space has dropped deletions from the history "
-                + "since that time")
+            "any keys that were deleted before the history begins stay missing; with "
+                + "--accept-incomplete, this is no error")
         throw ExitCode(2)
     }
 }

@@ -45,7 +45,7 @@ struct UndoSession {
                     "the \(verb) has not finished; the same command continues it: \(error)")
             }
         }
-        try scope.options.show(result: total, text: UndoText.result)
+        try scope.options.show(result: total) { UndoText.result($0, of: plan) }
         if total.failed > 0 { throw ExitCode(1) }
         return total
     }

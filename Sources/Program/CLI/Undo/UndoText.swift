@@ -19,7 +19,7 @@ enum UndoText {
             line(
                 time($0.removedMilliseconds), how($0.cause), BucketText.size($0.size),
                 $0.isMissing ? "missing" : "present",
-                $0.key.printable + ($0.isLost ? "  (its bytes are lost)" : ""))
+                $0.key.printable + ($0.isLost ? "  (fsck has not found its bytes)" : ""))
         }
         return ((withHeader ? [line("REMOVED", "HOW", "SIZE", "KEY IS", "KEY")] : []) + rows)
             .joined(separator: "\n")
@@ -73,20 +73,28 @@ enum UndoText {
         if plan.changeCount > changesShown {
             lines.append("  and \(plan.changeCount - UInt64(changesShown)) more")
         }
-        lines.append(totals(plan, "to restore", "to replace", "to delete", "to purge"))
+        lines.append(
+            totals(plan, "to restore", "to replace", "to delete", "to purge")
+                ?? "no objects to change")
         return (lines + problems(plan) + plan.notes.map(\.printable)).joined(separator: "\n")
     }
 
-    static func result(_ total: UndoPage) -> String {
-        let line: String = totals(total, "restored", "replaced", "deleted", "purged")
+    static func result(_ total: UndoPage, of plan: UndoPage) -> String {
+        var line: String =
+            totals(total, "restored", "replaced", "deleted", "purged") ?? "no objects changed"
+        if total.failed == 0, total.changeCount < plan.changeCount {
+            line +=
+                "\nThe plan had \(plan.changeCount - total.changeCount) more, which no longer need "
+                + "a change. Changes just before a restart of the cluster are not counted."
+        }
         return (["\(total.failed == 0 ? "done" : "not finished"): \(line)"] + problems(total))
             .joined(separator: "\n")
     }
 
-    private static func totals(_ page: UndoPage, _ words: String...) -> String {
+    private static func totals(_ page: UndoPage, _ words: String...) -> String? {
         let parts: [String] = zip([page.restored, page.replaced, page.deleted, page.purged], words)
             .filter { $0.0 > 0 }.map { "\(count($0, "object")) \($1)" }
-        guard !parts.isEmpty else { return "no objects to change" }
+        guard !parts.isEmpty else { return nil }
         let copied: String =
             page.copiedBytes > 0 ? ", \(BucketText.size(page.copiedBytes)) of it copied" : ""
         return parts.joined(separator: ", ") + " (\(BucketText.size(page.bytes))\(copied))"

@@ -129,6 +129,33 @@ package nonisolated struct ProtoDeletedBucket: @unchecked Sendable {
     set {_uniqueStorage()._ownerCreatedMs = newValue}
   }
 
+  /// The documents that protect its objects; empty if it had none.
+  package var ownershipControls: Data {
+    get {_storage._ownershipControls}
+    set {_uniqueStorage()._ownershipControls = newValue}
+  }
+
+  package var publicAccessBlock: Data {
+    get {_storage._publicAccessBlock}
+    set {_uniqueStorage()._publicAccessBlock = newValue}
+  }
+
+  package var encryption: Data {
+    get {_storage._encryption}
+    set {_uniqueStorage()._encryption = newValue}
+  }
+
+  /// It is older than feature version 3, and had these without a document; see Bucket.
+  package var hasDefaultOwnership_p: Bool {
+    get {_storage._hasDefaultOwnership_p}
+    set {_uniqueStorage()._hasDefaultOwnership_p = newValue}
+  }
+
+  package var hasDefaultBlock_p: Bool {
+    get {_storage._hasDefaultBlock_p}
+    set {_uniqueStorage()._hasDefaultBlock_p = newValue}
+  }
+
   /// The rest is set by apply.
   package var deletedUs: Int64 {
     get {_storage._deletedUs}
@@ -264,12 +291,6 @@ package nonisolated struct ProtoHistory: @unchecked Sendable {
     set {_uniqueStorage()._evictedUs = newValue}
   }
 
-  /// the same, without overwrites
-  package var evictedDeletionUs: Int64 {
-    get {_storage._evictedDeletionUs}
-    set {_uniqueStorage()._evictedDeletionUs = newValue}
-  }
-
   /// when the bucket last returned from a deletion
   package var returnedUs: Int64 {
     get {_storage._returnedUs}
@@ -293,6 +314,12 @@ package nonisolated struct ProtoHistory: @unchecked Sendable {
   package var hasUnfinished: Bool {_storage._unfinished != nil}
   /// Clears the value of `unfinished`. Subsequent reads from it will return its default value.
   package mutating func clearUnfinished() {_uniqueStorage()._unfinished = nil}
+
+  /// of a bucket that has returned, which has a later time in the system range
+  package var createdMs: Int64 {
+    get {_storage._createdMs}
+    set {_uniqueStorage()._createdMs = newValue}
+  }
 
   /// Only in responses.
   package var effectiveWindowMs: Int64 {
@@ -323,7 +350,7 @@ package nonisolated struct ProtoTrimHistory: Sendable {
   // methods supported on all messages.
 
   /// Rows that are older than the bucket's window at this time expire. 0: none does.
-  package var nowMs: Int64 = 0
+  package var timeMs: Int64 = 0
 
   /// chunks that were removed longer ago are deleted without a further wait
   package var graceMs: Int64 = 0
@@ -896,13 +923,18 @@ nonisolated extension ProtoRemovalCause: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension ProtoDeletedBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeletedBucket"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}owner\0\u{3}created_ms\0\u{3}owner_created_ms\0\u{3}deleted_us\0\u{1}settings\0\u{3}last_sequence\0\u{3}bytes_max\0\u{3}objects_max\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}owner\0\u{3}created_ms\0\u{3}owner_created_ms\0\u{3}deleted_us\0\u{1}settings\0\u{3}last_sequence\0\u{3}bytes_max\0\u{3}objects_max\0\u{3}ownership_controls\0\u{3}public_access_block\0\u{1}encryption\0\u{3}has_default_ownership\0\u{3}has_default_block\0")
 
   fileprivate class _StorageClass {
     var _name: String = String()
     var _owner: String = String()
     var _createdMs: Int64 = 0
     var _ownerCreatedMs: Int64 = 0
+    var _ownershipControls: Data = Data()
+    var _publicAccessBlock: Data = Data()
+    var _encryption: Data = Data()
+    var _hasDefaultOwnership_p: Bool = false
+    var _hasDefaultBlock_p: Bool = false
     var _deletedUs: Int64 = 0
     var _settings: ProtoBucketSettings? = nil
     var _lastSequence: Int64 = 0
@@ -922,6 +954,11 @@ nonisolated extension ProtoDeletedBucket: SwiftProtobuf.Message, SwiftProtobuf._
       _owner = source._owner
       _createdMs = source._createdMs
       _ownerCreatedMs = source._ownerCreatedMs
+      _ownershipControls = source._ownershipControls
+      _publicAccessBlock = source._publicAccessBlock
+      _encryption = source._encryption
+      _hasDefaultOwnership_p = source._hasDefaultOwnership_p
+      _hasDefaultBlock_p = source._hasDefaultBlock_p
       _deletedUs = source._deletedUs
       _settings = source._settings
       _lastSequence = source._lastSequence
@@ -954,6 +991,11 @@ nonisolated extension ProtoDeletedBucket: SwiftProtobuf.Message, SwiftProtobuf._
         case 7: try { try decoder.decodeSingularInt64Field(value: &_storage._lastSequence) }()
         case 8: try { try decoder.decodeSingularInt64Field(value: &_storage._bytesMax) }()
         case 9: try { try decoder.decodeSingularInt64Field(value: &_storage._objectsMax) }()
+        case 10: try { try decoder.decodeSingularBytesField(value: &_storage._ownershipControls) }()
+        case 11: try { try decoder.decodeSingularBytesField(value: &_storage._publicAccessBlock) }()
+        case 12: try { try decoder.decodeSingularBytesField(value: &_storage._encryption) }()
+        case 13: try { try decoder.decodeSingularBoolField(value: &_storage._hasDefaultOwnership_p) }()
+        case 14: try { try decoder.decodeSingularBoolField(value: &_storage._hasDefaultBlock_p) }()
         default: break
         }
       }
@@ -993,6 +1035,21 @@ nonisolated extension ProtoDeletedBucket: SwiftProtobuf.Message, SwiftProtobuf._
       try { if let v = _storage._objectsMax {
         try visitor.visitSingularInt64Field(value: v, fieldNumber: 9)
       } }()
+      if !_storage._ownershipControls.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._ownershipControls, fieldNumber: 10)
+      }
+      if !_storage._publicAccessBlock.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._publicAccessBlock, fieldNumber: 11)
+      }
+      if !_storage._encryption.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._encryption, fieldNumber: 12)
+      }
+      if _storage._hasDefaultOwnership_p != false {
+        try visitor.visitSingularBoolField(value: _storage._hasDefaultOwnership_p, fieldNumber: 13)
+      }
+      if _storage._hasDefaultBlock_p != false {
+        try visitor.visitSingularBoolField(value: _storage._hasDefaultBlock_p, fieldNumber: 14)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1006,6 +1063,11 @@ nonisolated extension ProtoDeletedBucket: SwiftProtobuf.Message, SwiftProtobuf._
         if _storage._owner != rhs_storage._owner {return false}
         if _storage._createdMs != rhs_storage._createdMs {return false}
         if _storage._ownerCreatedMs != rhs_storage._ownerCreatedMs {return false}
+        if _storage._ownershipControls != rhs_storage._ownershipControls {return false}
+        if _storage._publicAccessBlock != rhs_storage._publicAccessBlock {return false}
+        if _storage._encryption != rhs_storage._encryption {return false}
+        if _storage._hasDefaultOwnership_p != rhs_storage._hasDefaultOwnership_p {return false}
+        if _storage._hasDefaultBlock_p != rhs_storage._hasDefaultBlock_p {return false}
         if _storage._deletedUs != rhs_storage._deletedUs {return false}
         if _storage._settings != rhs_storage._settings {return false}
         if _storage._lastSequence != rhs_storage._lastSequence {return false}
@@ -1067,7 +1129,7 @@ nonisolated extension ProtoUndoRun: SwiftProtobuf.Message, SwiftProtobuf._Messag
 
 nonisolated extension ProtoHistory: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".History"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}id\0\u{3}window_ms\0\u{1}versions\0\u{1}bytes\0\u{3}chunk_bytes\0\u{3}catalogue_bytes\0\u{3}oldest_us\0\u{3}complete_us\0\u{3}evicted_us\0\u{3}evicted_deletion_us\0\u{3}returned_us\0\u{1}deleted\0\u{1}unfinished\0\u{3}effective_window_ms\0\u{1}settings\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}id\0\u{3}window_ms\0\u{1}versions\0\u{1}bytes\0\u{3}chunk_bytes\0\u{3}catalogue_bytes\0\u{3}oldest_us\0\u{3}complete_us\0\u{3}evicted_us\0\u{3}returned_us\0\u{1}deleted\0\u{1}unfinished\0\u{3}effective_window_ms\0\u{1}settings\0\u{3}created_ms\0")
 
   fileprivate class _StorageClass {
     var _bucket: UInt64 = 0
@@ -1080,10 +1142,10 @@ nonisolated extension ProtoHistory: SwiftProtobuf.Message, SwiftProtobuf._Messag
     var _oldestUs: Int64 = 0
     var _completeUs: Int64 = 0
     var _evictedUs: Int64 = 0
-    var _evictedDeletionUs: Int64 = 0
     var _returnedUs: Int64 = 0
     var _deleted: ProtoDeletedBucket? = nil
     var _unfinished: ProtoUndoRun? = nil
+    var _createdMs: Int64 = 0
     var _effectiveWindowMs: Int64 = 0
     var _settings: ProtoBucketSettings? = nil
 
@@ -1106,10 +1168,10 @@ nonisolated extension ProtoHistory: SwiftProtobuf.Message, SwiftProtobuf._Messag
       _oldestUs = source._oldestUs
       _completeUs = source._completeUs
       _evictedUs = source._evictedUs
-      _evictedDeletionUs = source._evictedDeletionUs
       _returnedUs = source._returnedUs
       _deleted = source._deleted
       _unfinished = source._unfinished
+      _createdMs = source._createdMs
       _effectiveWindowMs = source._effectiveWindowMs
       _settings = source._settings
     }
@@ -1140,12 +1202,12 @@ nonisolated extension ProtoHistory: SwiftProtobuf.Message, SwiftProtobuf._Messag
         case 8: try { try decoder.decodeSingularInt64Field(value: &_storage._oldestUs) }()
         case 9: try { try decoder.decodeSingularInt64Field(value: &_storage._completeUs) }()
         case 10: try { try decoder.decodeSingularInt64Field(value: &_storage._evictedUs) }()
-        case 11: try { try decoder.decodeSingularInt64Field(value: &_storage._evictedDeletionUs) }()
-        case 12: try { try decoder.decodeSingularInt64Field(value: &_storage._returnedUs) }()
-        case 13: try { try decoder.decodeSingularMessageField(value: &_storage._deleted) }()
-        case 14: try { try decoder.decodeSingularMessageField(value: &_storage._unfinished) }()
-        case 15: try { try decoder.decodeSingularInt64Field(value: &_storage._effectiveWindowMs) }()
-        case 16: try { try decoder.decodeSingularMessageField(value: &_storage._settings) }()
+        case 11: try { try decoder.decodeSingularInt64Field(value: &_storage._returnedUs) }()
+        case 12: try { try decoder.decodeSingularMessageField(value: &_storage._deleted) }()
+        case 13: try { try decoder.decodeSingularMessageField(value: &_storage._unfinished) }()
+        case 14: try { try decoder.decodeSingularInt64Field(value: &_storage._effectiveWindowMs) }()
+        case 15: try { try decoder.decodeSingularMessageField(value: &_storage._settings) }()
+        case 16: try { try decoder.decodeSingularInt64Field(value: &_storage._createdMs) }()
         default: break
         }
       }
@@ -1188,24 +1250,24 @@ nonisolated extension ProtoHistory: SwiftProtobuf.Message, SwiftProtobuf._Messag
       if _storage._evictedUs != 0 {
         try visitor.visitSingularInt64Field(value: _storage._evictedUs, fieldNumber: 10)
       }
-      if _storage._evictedDeletionUs != 0 {
-        try visitor.visitSingularInt64Field(value: _storage._evictedDeletionUs, fieldNumber: 11)
-      }
       if _storage._returnedUs != 0 {
-        try visitor.visitSingularInt64Field(value: _storage._returnedUs, fieldNumber: 12)
+        try visitor.visitSingularInt64Field(value: _storage._returnedUs, fieldNumber: 11)
       }
       try { if let v = _storage._deleted {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
       } }()
       try { if let v = _storage._unfinished {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 14)
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 13)
       } }()
       if _storage._effectiveWindowMs != 0 {
-        try visitor.visitSingularInt64Field(value: _storage._effectiveWindowMs, fieldNumber: 15)
+        try visitor.visitSingularInt64Field(value: _storage._effectiveWindowMs, fieldNumber: 14)
       }
       try { if let v = _storage._settings {
-        try visitor.visitSingularMessageField(value: v, fieldNumber: 16)
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 15)
       } }()
+      if _storage._createdMs != 0 {
+        try visitor.visitSingularInt64Field(value: _storage._createdMs, fieldNumber: 16)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1225,10 +1287,10 @@ nonisolated extension ProtoHistory: SwiftProtobuf.Message, SwiftProtobuf._Messag
         if _storage._oldestUs != rhs_storage._oldestUs {return false}
         if _storage._completeUs != rhs_storage._completeUs {return false}
         if _storage._evictedUs != rhs_storage._evictedUs {return false}
-        if _storage._evictedDeletionUs != rhs_storage._evictedDeletionUs {return false}
         if _storage._returnedUs != rhs_storage._returnedUs {return false}
         if _storage._deleted != rhs_storage._deleted {return false}
         if _storage._unfinished != rhs_storage._unfinished {return false}
+        if _storage._createdMs != rhs_storage._createdMs {return false}
         if _storage._effectiveWindowMs != rhs_storage._effectiveWindowMs {return false}
         if _storage._settings != rhs_storage._settings {return false}
         return true
@@ -1242,7 +1304,7 @@ nonisolated extension ProtoHistory: SwiftProtobuf.Message, SwiftProtobuf._Messag
 
 nonisolated extension ProtoTrimHistory: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".TrimHistory"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}now_ms\0\u{3}grace_ms\0\u{3}bytes_kept\0\u{3}counts_chunks\0\u{3}counts_catalogue\0\u{3}evicts_recent\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}time_ms\0\u{3}grace_ms\0\u{3}bytes_kept\0\u{3}counts_chunks\0\u{3}counts_catalogue\0\u{3}evicts_recent\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1250,7 +1312,7 @@ nonisolated extension ProtoTrimHistory: SwiftProtobuf.Message, SwiftProtobuf._Me
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularInt64Field(value: &self.nowMs) }()
+      case 1: try { try decoder.decodeSingularInt64Field(value: &self.timeMs) }()
       case 2: try { try decoder.decodeSingularInt64Field(value: &self.graceMs) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self._bytesKept) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.countsChunks) }()
@@ -1266,8 +1328,8 @@ nonisolated extension ProtoTrimHistory: SwiftProtobuf.Message, SwiftProtobuf._Me
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
     // https://github.com/apple/swift-protobuf/issues/1182
-    if self.nowMs != 0 {
-      try visitor.visitSingularInt64Field(value: self.nowMs, fieldNumber: 1)
+    if self.timeMs != 0 {
+      try visitor.visitSingularInt64Field(value: self.timeMs, fieldNumber: 1)
     }
     if self.graceMs != 0 {
       try visitor.visitSingularInt64Field(value: self.graceMs, fieldNumber: 2)
@@ -1288,7 +1350,7 @@ nonisolated extension ProtoTrimHistory: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 
   package static func ==(lhs: ProtoTrimHistory, rhs: ProtoTrimHistory) -> Bool {
-    if lhs.nowMs != rhs.nowMs {return false}
+    if lhs.timeMs != rhs.timeMs {return false}
     if lhs.graceMs != rhs.graceMs {return false}
     if lhs._bytesKept != rhs._bytesKept {return false}
     if lhs.countsChunks != rhs.countsChunks {return false}

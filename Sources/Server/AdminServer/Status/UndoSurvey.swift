@@ -38,10 +38,17 @@ struct UndoSurvey {
         report.space?.usableBytes &+= reclaimableBytes
         let notes: [String] =
             (status.isShortened ? [Self.shortened] : [])
-            + totals.flatMap(\.unfinished).map {
-                "an undo is running or was interrupted; `\($0.command)` finishes it"
-            }
+            + unfinished.map { "an undo has not finished; `\($0.command)` continues it" }
         if !notes.isEmpty { report.notes = (report.notes ?? []) + notes }
+    }
+
+    /// A run whose keys are lost for good never finishes, so it is noted only for a day.
+    private var unfinished: [ProtoUndoRun] {
+        totals.flatMap { range in
+            range.unfinished.filter {
+                $0.startedMs + UndoRun.resumeMilliseconds > range.clockUs / 1000
+            }
+        }
     }
 
     private static let shortened: String =

@@ -70,14 +70,16 @@ struct AdminUndo: AdminHandlers {
     private func list(_ name: String, _ query: S3Query) async throws -> RemovedObjectList {
         let given: UndoCursor? = try query["after"].map { try UndoCursor($0) }
         let id: UInt64? = try given?.history ?? query["id"].map { try UndoCursor.id($0) }
-        let subject: UndoSubject = try UndoSubjects.only(
-            of: await subjects.all(named: name, id: id).suffix(1))
+        let all: [UndoSubject] = try await subjects.all(named: name, id: id)
+        let subject: UndoSubject = try UndoSubjects.only(of: all.suffix(1))
         let since: Int64 = try since(in: query)
         let (entries, next) = try await removed(
             from: subject, prefix: query["prefix"] ?? "",
             at: given ?? UndoCursor(history: subject.history.id, time: since))
-        return RemovedObjectList(
+        var list = RemovedObjectList(
             bucket: subject.report(in: state), objects: entries.map(Self.object), next: next)
+        if all.count > 1 { list.earlierBuckets = all.dropLast().map { $0.report(in: state) } }
+        return list
     }
 
     private func since(in query: S3Query) throws -> Int64 {
@@ -180,7 +182,8 @@ struct AdminUndo: AdminHandlers {
     private func setWindow(_ call: AdminCall<UndoWindowChange, UndoBucket>) async throws
         -> UndoBucket
     {
-        let text: String = try call.body().window
+        let request: UndoWindowChange = try call.body()
+        let text: String = request.window
         var change = ProtoChangeHistory.BucketWindow()
         if let window = UndoWindow.parse(text) {
             change.windowMs = window
@@ -192,10 +195,17 @@ struct AdminUndo: AdminHandlers {
         }
         try await context.require(FeatureVersion.undo, for: "Undo")
         try await call.audit("dstnode undo window \(Self.quoted(call.name)) \(Self.quoted(text))")
-        guard let bucket = try await subjects.live(call.name)?.current else {
-            throw S3Error(.noSuchBucket)
+        guard let subject = try await subjects.live(call.name) else { throw S3Error(.noSuchBucket) }
+        let window: Int64 = change.hasWindowMs ? change.windowMs : state.undoWindowMilliseconds
+        if request.confirmed != true, subject.history.versions > 0,
+            window < subject.history.effectiveWindowMs
+        {
+            throw S3Error(
+                .invalidRequest,
+                "Bucket \(subject.name) has removed objects, and a shorter window destroys those "
+                    + "that are older than it. Add --yes to accept that.")
         }
-        try await context.objects.changeHistory(of: bucket, .bucketWindow(change))
+        try await context.objects.changeHistory(of: subject.current, .bucketWindow(change))
         context.logger.notice(
             "undo window of a bucket changed",
             metadata: ["bucket": "\(call.name)", "value": "\(text)"])

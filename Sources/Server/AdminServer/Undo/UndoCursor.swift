@@ -10,8 +10,12 @@ struct UndoCursor: Hashable {
     /// Microseconds since 1970.
     let time: Int64
     var position: Data = Data()
+    /// Whether an earlier page could not change a key.
+    var hasFailed: Bool = false
 
-    var text: String { "\(Self.text(ofID: history)):\(time):\(Hex.encode(Array(position)))" }
+    var text: String {
+        "\(Self.text(ofID: history)):\(time):\(Hex.encode(Array(position))):\(hasFailed)"
+    }
 
     static func text(ofID id: UInt64) -> String { Hex.encode(id.bigEndianBytes) }
 
@@ -29,10 +33,10 @@ struct UndoCursor: Hashable {
 extension UndoCursor {
     init(_ text: String) throws(S3Error) {
         let fields: [Substring] = text.split(separator: ":", omittingEmptySubsequences: false)
-        guard fields.count == 3, let id = UInt64(fields[0], radix: 16), let time = Int64(fields[1]),
-            time >= 0, let position = Hex.decode(fields[2])
+        guard fields.count == 4, let id = UInt64(fields[0], radix: 16), let time = Int64(fields[1]),
+            time >= 0, let position = Hex.decode(fields[2]), let hasFailed = Bool(String(fields[3]))
         else { throw S3Error(.invalidRequest, "The cursor is not one from an earlier response.") }
-        self.init(history: id, time: time, position: Data(position))
+        self.init(history: id, time: time, position: Data(position), hasFailed: hasFailed)
     }
 }
 

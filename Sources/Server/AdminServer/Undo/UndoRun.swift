@@ -11,8 +11,8 @@ import S3
 /// Serves one page of a restore or a rewind: finds the buckets, refuses what cannot be done right,
 /// and reports the changes.
 struct UndoRun: Sendable {
-    /// An interrupted run with an age as its time is resumed at its instant for this long.
-    private static let resumeMilliseconds: Int64 = 24 * 3_600_000
+    /// An unfinished run with an age as its time is resumed at its instant for this long.
+    static let resumeMilliseconds: Int64 = 24 * 3_600_000
 
     private let context: AdminContext
     private let request: UndoRequest
@@ -78,7 +78,7 @@ struct UndoRun: Sendable {
         var page = UndoPage(bucket: source.report(in: state))
         page.time = UndoTime.format(cursor.time)
         page.start = UndoCursor(history: cursor.history, time: cursor.time).text
-        page.isIncomplete = !isRewind && source.history.evictedDeletionUs >= max(1, cursor.time)
+        page.isIncomplete = !isRewind && request.keys == nil && laterStartOfHistory != nil
         page.notes = notes
         let objects: ObjectService = context.objects(for: caller)
         let result: UndoOperation.Page?
@@ -96,9 +96,9 @@ struct UndoRun: Sendable {
         page.next = cursor.text
         guard let result else { return page }
         for change in result.changes { page.add(change) }
-        page.next = result.next.map {
-            UndoCursor(history: cursor.history, time: cursor.time, position: $0).text
-        }
+        var next: UndoCursor = cursor
+        (next.position, next.hasFailed) = (result.next ?? Data(), hasFailed(with: result))
+        page.next = result.next == nil ? nil : next.text
         return page
     }
 
@@ -150,6 +150,7 @@ struct UndoRun: Sendable {
             throw incomplete(since: source.completeSince(in: state))
         }
         if destination?.bucket == nil { try await checkCreation() }
+        try checkStorageNodes()
         guard state.timeline > 0 else { return }
         // An older catalogue may have removed versions whose chunks have been deleted since.
         let census: ProtoCensusStatus = try await context.objects.checkedQuery(
@@ -160,6 +161,21 @@ struct UndoRun: Sendable {
                 "The catalogue was restored or recovered, and its history has not been checked "
                     + "against the storage nodes yet. Run `dstnode fsck` first.")
         }
+    }
+
+    /// An undo moves objects without reading them, so it could replace readable ones by others.
+    private func checkStorageNodes() throws(S3Error) {
+        let state: ClusterState = state
+        let down: [NodeID] = state.nodes(of: .storage).map(\.id).filter {
+            state.liveness[$0]?.state != .up
+        }
+        guard request.cursor == nil, !acceptsIncomplete, !down.isEmpty,
+            FailureTolerance(of: state, live: Set(state.nodes.keys).subtracting(down)).nodes == -1
+        else { return }
+        throw S3Error(
+            .invalidRequest,
+            "So many storage nodes are down that objects may come back unreadable. Start them, or "
+                + "remove them and run `dstnode fsck`. --accept-incomplete goes ahead anyway.")
     }
 
     /// A bucket is created only for the very account that owns or owned the source.
@@ -190,33 +206,49 @@ struct UndoRun: Sendable {
                 BucketRules(owner: UserName.user(ofOwner: source.owner))
             }
         var author = RuleAuthor(try await caller.authorizer(), bucket: name, rules: rules)
+        let actions: [PolicyAction] = isRewind ? [.putObject, .deleteObject] : [.putObject]
         for keys in request.keys ?? [prefix] {
-            try author.requireNoDenial(
-                of: isRewind ? [.putObject, .deleteObject] : [.putObject],
-                on: RuleAuthor.Keys(prefix: keys.utf8))
+            do {
+                try author.requireNoDenial(of: actions, on: RuleAuthor.Keys(prefix: keys.utf8))
+            } catch {
+                guard error.code == .accessDenied else { throw error }
+                throw S3Error(
+                    .accessDenied,
+                    "A policy denies you \(actions.map(\.name).joined(separator: " or ")) on some "
+                        + "keys in \(name)/\(keys.printable). Give a prefix without them, or ask "
+                        + "an administrator.")
+            }
         }
     }
 
     private func incomplete(since: Int64) -> S3Error {
         let reach: String =
-            since == .max ? "is off" : "is complete only since \(UndoTime.format(since))"
+            since == .max
+            ? "is off. Add"
+            : "is complete only since \(UndoTime.format(since)). Give a later time, or add"
         return S3Error(
             .invalidRequest,
-            "The history of bucket \(source.name) \(reach). Give a later time, or add "
-                + "--accept-incomplete to rewind the keys whose past is known.")
+            "The history of bucket \(source.name) \(reach) --accept-incomplete to rewind the keys "
+                + "whose past is known.")
+    }
+
+    /// Since when the history is complete, if the bucket may have lost objects before that.
+    private var laterStartOfHistory: Int64? {
+        let since: Int64 = source.completeSince(in: state)
+        return since != .max && since > max(cursor.time, source.createdAt) ? since : nil
     }
 
     private var notes: [String] {
         var notes: [String] = []
         let name: String = request.to ?? source.name
-        if isResumed { notes.append("This continues an interrupted run, at the same instant.") }
+        if isResumed { notes.append("This continues an unfinished run, at the same instant.") }
         if destination?.bucket == nil {
             let owner: String = UserName.user(ofOwner: source.owner)
             notes.append(
                 request.to != nil
                     ? "Bucket \(name) is created for account \(owner), private."
                     : "Bucket \(name) returns to account \(owner), private: without its policy, "
-                        + "ACLs, rules and default encryption.")
+                        + "ACLs, tags and rules.")
         } else if state.bucketsByName[name]?.hasLifecycle_p == true {
             notes.append(
                 "Bucket \(name) has lifecycle rules, and objects come back with their old age. "
@@ -230,8 +262,7 @@ struct UndoRun: Sendable {
         {
             notes.append("Undo is off for bucket \(name): what this replaces there is lost.")
         }
-        let since: Int64 = source.completeSince(in: state)
-        if since != .max, since > max(cursor.time, source.createdAt) {
+        if let since = laterStartOfHistory {
             notes.append("The history is complete only since \(UndoTime.format(since)).")
         }
         return notes
@@ -254,7 +285,8 @@ struct UndoRun: Sendable {
         let bucket: BucketInfo = try await createdDestination()
         if cursor.position.isEmpty {
             var run = ProtoUndoRun()
-            (run.command, run.timeUs) = (command, cursor.time)
+            // No command line describes a selection, so it is not recorded as unfinished.
+            (run.command, run.timeUs) = (request.keys == nil ? command : "", cursor.time)
             run.request = Self.identity(of: request, source, isRewind: isRewind)
             run.startedMs = context.clocks.wall.milliseconds
             try await objects.changeHistory(of: bucket.id, .beginRun(run))
@@ -262,14 +294,22 @@ struct UndoRun: Sendable {
                 "undo started by an operator", metadata: ["command": "\(command)"])
         }
         let page = try await operation(objects, into: bucket).run(from: cursor.position)
-        if page.next == nil { try await objects.changeHistory(of: bucket.id, .endRun(command)) }
+        // A run with failures stays on record, so that its age means the same instant next time.
+        if page.next == nil, request.keys == nil, !hasFailed(with: page) {
+            try await objects.changeHistory(of: bucket.id, .endRun(command))
+        }
         return page
+    }
+
+    private func hasFailed(with page: UndoOperation.Page) -> Bool {
+        cursor.hasFailed || page.changes.contains { $0.failure != nil }
     }
 
     private func createdDestination() async throws -> BucketInfo {
         if let bucket = destination?.bucket { return bucket }
         var change = DocumentChange()
         change.put[.ownershipControls] = context.access.defaultOwnership?.document
+        if request.to == nil { change.put.merge(source.history.deleted.protections) { $1 } }
         let bucket: BucketInfo =
             if let name = request.to {
                 try await context.objects.createBucket(
@@ -280,6 +320,20 @@ struct UndoRun: Sendable {
         // A gateway that still knows an earlier bucket of this name would apply its policy.
         try await context.waitUntilInEffect(bucket.documentsRevision)
         return bucket
+    }
+}
+
+extension ProtoDeletedBucket {
+    /// The documents with which the bucket returns.
+    fileprivate var protections: [ProtoDocumentKind: [UInt8]] {
+        let documents: [ProtoDocumentKind: [UInt8]] = [
+            .ownershipControls: hasDefaultOwnership_p
+                ? ObjectOwnership.bucketOwnerEnforced.document : Array(ownershipControls),
+            .publicAccessBlock: hasDefaultBlock_p
+                ? PublicAccessBlock.all.document : Array(publicAccessBlock),
+            .encryption: Array(encryption),
+        ]
+        return documents.filter { !$0.value.isEmpty }
     }
 }
 

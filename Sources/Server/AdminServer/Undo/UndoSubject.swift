@@ -19,9 +19,9 @@ struct UndoSubject: Sendable {
     var current: BucketID { BucketID(rawValue: history.bucket) }
     var owner: String { bucket?.owner ?? history.deleted.owner }
 
-    /// In microseconds; 0 for a bucket that has returned, whose history knows its beginning.
+    /// In microseconds. The return of a deleted bucket does not count as its creation.
     var createdAt: Int64 {
-        guard history.returnedUs == 0 else { return 0 }
+        guard history.returnedUs == 0 else { return history.createdMs * 1000 }
         return (bucket?.created.milliseconds ?? history.deleted.createdMs) * 1000
     }
 

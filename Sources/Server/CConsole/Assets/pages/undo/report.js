@@ -69,8 +69,7 @@ function totals(page, labels) {
 function problems({failed, failures, undecided, isIncomplete, notes}) {
 	const reasons = failures.map(({key, reason}) => [userText(key), `: ${visible(reason)}`])
 	const unknown = 'The history does not reach back far enough to tell what they were.'
-	const dropped =
-		'Some deleted objects may have been dropped for lack of space, and cannot be restored.'
+	const dropped = 'Objects that were deleted before it begins cannot be restored.'
 	return [
 		failed > 0 &&
 			notice('danger', `${plural(failed, 'key')} cannot be changed`, examples(reasons, failed)),
