@@ -54,7 +54,7 @@ struct EvictionPlanTests {
 
     @Test func `a disk is short below a quarter of what it can take`() {
         let refused = UInt64(PlacementLimits.refusalBytes)
-        let pressures = [260, 240, 100].map { free in
+        let pressures = [260, 240, 50].map { free in
             ProtoSpacePressure(storage: DiskUse(usedBytes: 1000 - free, freeBytes: refused + free))
         }
         #expect(pressures == [.none, .short, .critical])
