@@ -37,7 +37,7 @@ class Crashes(OwnClusterCase):
 
     def test_accidents(self):
         """with default settings, one command undoes `aws s3 rb --force` or an overwrite of every object"""
-        self.count = int(os.environ.get("DST_UNDO_OBJECTS", "1200"))
+        self.count = int(os.environ.get("ACCIDENT_OBJECTS", "1200"))
         self.cluster = AllInOneCluster("undo-accidents").start()
         s3, names = self.cluster.s3(), [f"photo-{number:05}" for number in range(self.count)]
         s3.create_bucket(Bucket="photos")
