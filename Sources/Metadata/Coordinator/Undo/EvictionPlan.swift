@@ -18,7 +18,7 @@ struct EvictionPlan {
         var highest: ProtoSpacePressure { .highest([storage, coordinators]) }
     }
 
-    /// So little would make no room for chunks, and may be all that a quiet bucket has.
+    /// Evicting this little frees no useful space, and may erase an idle bucket's history.
     static let sparedBytes: Int64 = 4 << 20
     /// Longer than a heartbeat takes to reach every coordinator.
     private static let cutMilliseconds: UInt64 = 2_000
@@ -41,7 +41,7 @@ struct EvictionPlan {
         if let last, now.milliseconds < last.at.milliseconds + Self.cutMilliseconds {
             return last.trim
         }
-        // All but the recent removals have been given up, and that was not enough.
+        // All but the recent removals have been evicted, and that was not enough.
         let isLastResort: Bool =
             pressure.storage == .critical && pressure.rowsDisplaceChunks && divisor == 1
             && last?.trim.evictsRecent == false

@@ -42,7 +42,7 @@ struct UndoSurvey {
         if !notes.isEmpty { report.notes = (report.notes ?? []) + notes }
     }
 
-    /// A run whose keys are lost for good never finishes, so it is noted only for a day.
+    /// A run whose keys are permanently lost never ends, so it is noted only for a day.
     private var unfinished: [ProtoUndoRun] {
         totals.flatMap { range in
             range.unfinished.filter {
