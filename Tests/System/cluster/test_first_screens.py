@@ -45,7 +45,7 @@ class FirstScreens(ClusterCase):
         self.assertRegex(self.on_terminal("status", "--json")[1], r"\A\{\n")
         code, text = self.on_terminal("status")
         self.assertEqual((code, text.splitlines()[-1]), (0, "all is well"))
-        self.assertRegex(text, r"\AHealthy\nSpace: .* free for objects\nRedundancy: +none\nNext: .+\n\ncluster ")
+        self.assertRegex(text, r"\AHealthy\nSpace: .* free for objects\nRedundancy: +none\nUndo: +window 3d, .+\nNext: .+\n\ncluster ")
 
         self.cluster.node("s1").terminate()
         wait_until("data is unavailable", lambda: self.cluster.status()["failuresTolerated"]["storageNodes"] < 0)

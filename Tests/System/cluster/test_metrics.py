@@ -186,11 +186,14 @@ class Metrics(ClusterCase):
             )
 
     def test_catalogue(self):
-        """objects, uploads and garbage are counted"""
+        """objects, uploads, the undo history and garbage are counted"""
         bucket, s3 = self.bucket(), self.cluster.s3()
         s3.put_object(Bucket=bucket, Key="kept", Body=b"x" * 100_000)
-        s3.put_object(Bucket=bucket, Key="deleted", Body=b"x" * 100_000)
-        s3.delete_object(Bucket=bucket, Key="deleted")
+        for key in ("deleted", "purged"):
+            s3.put_object(Bucket=bucket, Key=key, Body=b"x" * 100_000)
+            s3.delete_object(Bucket=bucket, Key=key)
+        purge = self.cluster.dstnode("undo", "purge", f"{bucket}/purged", "--yes")
+        self.assertEqual(purge.returncode, 0, purge.stderr)
         s3.create_multipart_upload(Bucket=bucket, Key="upload")
 
         def agree():
@@ -199,6 +202,8 @@ class Metrics(ClusterCase):
                 self.assertEqual(scrape.value("dst_catalogue_objects"), usage["objects"])
                 self.assertEqual(scrape.value("dst_catalogue_object_bytes"), usage["bytes"])
                 self.assertEqual(scrape.value("dst_catalogue_uploads"), 1)
+                self.assertGreaterEqual(scrape.value("dst_undo_versions"), 1)
+                self.assertGreaterEqual(scrape.value("dst_undo_bytes"), 100_000)
                 self.assertGreater(scrape.value("dst_garbage_queue_entries"), 0)
                 self.assertTrue(0 < scrape.value("dst_garbage_oldest_age_seconds") < 600)
                 for name in RANGES:

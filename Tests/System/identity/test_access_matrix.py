@@ -221,6 +221,8 @@ ADMIN_OPERATIONS = """
     POST /notifications/clear, POST /notifications/{id}/clear, POST /replication/clear, POST /replication/{id}/clear
     POST /replication/resync, POST /replication/{id}/resync, POST /replication/{id}/verify
     GET /replication/confirm, GET /replication/{id}/confirm
+    GET /undo, GET /undo/{id}, POST /undo/{id}/restore, POST /undo/{id}/rewind, POST /undo/{id}/purge
+    PUT /undo/{id}/window
     GET /settings, POST /settings
     GET /erasure, POST /erasure, POST /erasure/pause, POST /erasure/resume, POST /erasure/rate
     GET /encryption, GET /encryption/ring, POST /encryption/adopt
