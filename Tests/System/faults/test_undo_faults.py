@@ -100,10 +100,10 @@ class LostCopies(OwnClusterCase):
         wait_for_chunks(self.cluster, 2)
 
         self.replace_disk("s1", "s2", "s3")
-        damaged = json.loads(run(self.cluster, "fsck", "--json", code=2).stdout)["damagedObjects"]
-        self.assertEqual([(found["bucket"], found["key"], found["isRemoved"]) for found in damaged], [("lost", key, True) for key in "ab"])
         self.assertEqual(undo(self.cluster, "restore", "lost", "--since", "1h", code=1)["failed"], 2)
         self.assertEqual(keys(s3, "lost"), [])
+        damaged = json.loads(run(self.cluster, "fsck", "--json", code=2).stdout)["damagedObjects"]
+        self.assertEqual([(found["bucket"], found["key"], found["isRemoved"]) for found in damaged], [("lost", key, True) for key in "ab"])
         undo(self.cluster, "purge", "lost")
         run(self.cluster, "fsck")
 

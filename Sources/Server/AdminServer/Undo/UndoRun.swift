@@ -13,6 +13,7 @@ import S3
 struct UndoRun: Sendable {
     /// An unfinished run with an age as its time is resumed at its instant for this long.
     static let resumeMilliseconds: Int64 = 24 * 3_600_000
+    private static let censusPollsMax: Int = 20
 
     private let context: AdminContext
     private let request: UndoRequest
@@ -150,32 +151,53 @@ struct UndoRun: Sendable {
             throw incomplete(since: source.completeSince(in: state))
         }
         if destination?.bucket == nil { try await checkCreation() }
-        try checkStorageNodes()
-        guard state.timeline > 0 else { return }
-        // An older catalogue may have removed versions whose chunks have been deleted since.
-        let census: ProtoCensusStatus = try await context.objects.checkedQuery(
-            .getCensus(.init()), bucket: source.current
-        ).census
-        guard census.last.request >= state.timeline else {
-            throw refusal(
-                "The catalogue was restored or recovered, and its history has not been checked "
-                    + "against the storage nodes yet. Run `dstnode fsck` first.")
-        }
+        try await checkChunks()
     }
 
-    /// An undo moves objects without reading them, so it could replace readable ones by others.
-    private func checkStorageNodes() throws(S3Error) {
+    /// An undo moves objects without reading them, so it relies on the census to know which have
+    /// lost their chunks. A run that has begun is not stopped by a node's restart.
+    private func checkChunks() async throws {
         let state: ClusterState = state
+        let isStrict: Bool = request.cursor == nil && !acceptsIncomplete
         let down: [NodeID] = state.nodes(of: .storage).map(\.id).filter {
             state.liveness[$0]?.state != .up
         }
-        guard request.cursor == nil, !acceptsIncomplete, !down.isEmpty,
+        if isStrict, !down.isEmpty,
             FailureTolerance(of: state, live: Set(state.nodes.keys).subtracting(down)).nodes == -1
-        else { return }
+        {
+            throw S3Error(
+                .invalidRequest,
+                "So many storage nodes are down that objects may come back unreadable. Start them, "
+                    + "or remove them and run `dstnode fsck`. --accept-incomplete goes ahead anyway."
+            )
+        }
+        // An older catalogue may have removed versions whose chunks have been deleted since.
+        guard try await awaitCensus(state.timeline) else {
+            throw S3Error(
+                .invalidRequest,
+                "The catalogue was restored or recovered, and its history has not been checked "
+                    + "against the storage nodes yet. Run `dstnode fsck` first.")
+        }
+        guard isStrict, try await !awaitCensus(state.censusRequest) else { return }
         throw S3Error(
             .invalidRequest,
-            "So many storage nodes are down that objects may come back unreadable. Start them, or "
-                + "remove them and run `dstnode fsck`. --accept-incomplete goes ahead anyway.")
+            "The cluster is checking whether chunks were lost, so objects may come back "
+                + "unreadable. Run `dstnode fsck` first. --accept-incomplete goes ahead anyway.")
+    }
+
+    /// Waits a few seconds, which is enough for the census of a small cluster.
+    ///
+    /// - Returns: Whether the source's range has completed the census with this request number.
+    private func awaitCensus(_ number: UInt64) async throws -> Bool {
+        guard number > 0 else { return true }
+        for _ in 0..<Self.censusPollsMax {
+            let census: ProtoCensusStatus = try await context.objects.checkedQuery(
+                .getCensus(.init()), bucket: source.current
+            ).census
+            if census.last.request >= number { return true }
+            try await context.clocks.sleep(for: .milliseconds(500))
+        }
+        return false
     }
 
     /// A bucket is created only for the very account that owns or owned the source.
