@@ -18,7 +18,7 @@ from all_in_one import AllInOneCluster
 from cluster import DSTNODE, Cluster, wait_until
 from memory import resident
 from targets import run
-from undo_case import instant
+from undo_case import instant, undo
 
 
 def object_count(cluster: Cluster) -> int:
@@ -39,12 +39,15 @@ def writing(cluster: Cluster, bucket: str, size: str):
 def rates(cluster: Cluster, bucket: str, size: str, seconds: int) -> dict[str, float]:
     """The client numbers its keys, so a second run overwrites those of a longer first one."""
     with writing(cluster, bucket, size):
-        time.sleep(1.5 * seconds)
+        time.sleep(2 * seconds)
     output = cluster.directory / "bench.json"
     options = ["--sizes", size, "--duration", f"{seconds}s", "--warm-up", "0s", "--json", output]
     run(cluster, "bench", "--bucket", bucket, "--operations", "put,delete", *options)
     results = json.loads(output.read_text())
     assert not any(result["failures"] for result in results), results
+    history = undo(cluster, "list", f"{bucket}/none")["bucket"]
+    if history["windowMilliseconds"]:
+        assert history["versions"] >= 0.8 * sum(result["operations"] for result in results), "the PUTs overwrote too little"
     return dict(zip(("overwrite", "delete"), (result["operationsPerSecond"] for result in results)))
 
 

@@ -26,8 +26,8 @@ struct CoordinatorServices: Sendable {
     /// Serves the long polls by which all nodes follow the system range.
     let watch: WatchService
     private let status: StatusService
-    /// Tells storage nodes which of their chunks are unreferenced and may be deleted.
     let history = HistoryWorker.Report()
+    /// Tells storage nodes which of their chunks are unreferenced and may be deleted.
     private let sweep: SweepService
 
     /// - Parameters:

@@ -42,13 +42,14 @@ struct EvictionPlanTests {
         #expect(trim.evictsRecent)
     }
 
-    @Test func `recent inline objects give way to chunks on a shared disk, as the last resort`() {
+    @Test func `recent inline objects give way to chunks on a full shared disk`() {
         var plan = EvictionPlan()
         let pressure = EvictionPlan.Pressure(storage: .critical, rowsDisplaceChunks: true)
-        let trims = (0..<6).map {
-            plan.trim(of: histories, under: pressure, at: MonotonicTime(milliseconds: $0 * 2000))
+        // The worker's rounds are two seconds apart, or slightly less.
+        let trims = (0..<4).map {
+            plan.trim(of: histories, under: pressure, at: MonotonicTime(milliseconds: $0 * 1990))
         }
-        #expect(trims.map(\.evictsRecent) == [false, false, false, false, true, false])
+        #expect(trims.map(\.evictsRecent) == [false, true, false, true])
         #expect(trims.allSatisfy { $0.countsCatalogue && $0.countsChunks != $0.evictsRecent })
     }
 

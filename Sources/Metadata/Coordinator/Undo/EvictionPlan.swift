@@ -20,8 +20,9 @@ struct EvictionPlan {
 
     /// Evicting this little frees no useful space, and may erase an idle bucket's history.
     static let sparedBytes: Int64 = 4 << 20
-    /// Longer than a heartbeat takes to reach every coordinator.
-    private static let cutMilliseconds: UInt64 = 2_000
+    /// Longer than a heartbeat takes to reach every coordinator, and shorter than the pause between
+    /// two idle rounds, so that jitter does not skip one.
+    private static let cutMilliseconds: UInt64 = 1_500
     /// A cut takes this fraction of the history. While space is critical, each takes twice as much
     /// as the one before.
     private static let firstDivisor: Int64 = 16
@@ -41,20 +42,21 @@ struct EvictionPlan {
         if let last, now.milliseconds < last.at.milliseconds + Self.cutMilliseconds {
             return last.trim
         }
-        // All but the recent removals have been evicted, and that was not enough.
-        let isLastResort: Bool =
-            pressure.storage == .critical && pressure.rowsDisplaceChunks && divisor == 1
+        // Writes are about to wait, so every second cut takes rows of any age, and only for their
+        // own size. Unlike chunks, they free their space at once.
+        let cutsRows: Bool =
+            pressure.storage == .critical && pressure.rowsDisplaceChunks
             && last?.trim.evictsRecent == false
         divisor = pressure.highest == .critical ? max(1, divisor / 2) : Self.firstDivisor
         var trim = ProtoTrimHistory()
-        trim.countsChunks = !isLastResort && (pressure.storage != .none || pressure.isOneDisk)
+        trim.countsChunks = !cutsRows && (pressure.storage != .none || pressure.isOneDisk)
         trim.countsCatalogue = pressure.coordinators != .none || pressure.rowsDisplaceChunks
         // The chunks of a recent removal would wait for their grace period anyway.
-        trim.evictsRecent = pressure.coordinators == .critical || isLastResort
+        trim.evictsRecent = pressure.coordinators == .critical || cutsRows
         let sizes: [Int64] = histories.map(trim.bytes)
         let total: Int64 = sizes.reduce(0, +)
         let spared: Int64 = pressure.coordinators == .critical ? 0 : min(total, Self.sparedBytes)
-        let cut: Int64 = min(total / (isLastResort ? 2 : divisor) + 1, total - spared)
+        let cut: Int64 = min(total / (cutsRows ? min(divisor, 4) : divisor) + 1, total - spared)
         trim.bytesKept = Self.level(of: sizes, freeing: cut)
         last = (trim, now)
         return trim
