@@ -28,7 +28,7 @@ class OpenAPI(ClusterCase):
         for s3, bucket in ((self.cluster.s3(), "local"), (self.peer.s3(), "remote")):
             s3.put_object(Bucket=versioned(s3, bucket), Key="key", Body=bytes(100_000))
         call = CheckedClient(self.cluster)
-        for part in (self.access, self.backups, self.migration, self.targets, self.maintenance, self.nodes):
+        for part in (self.access, self.undo, self.backups, self.migration, self.targets, self.maintenance, self.nodes):
             part(call)
         self.assertEqual(set(OPERATIONS) - call.called, set())
 
@@ -55,6 +55,19 @@ class OpenAPI(ClusterCase):
             call(name, {"buckets": [{"name": "provisioned"}]})
         archive = zipped(users={"imported": {"secretKey": "a-long-secret", "status": "enabled"}})
         call("iamImport_run", {"archive": base64.b64encode(archive).decode(), "isDryRun": True})
+
+    def undo(self, call):
+        s3 = self.cluster.s3()
+        s3.create_bucket(Bucket="undone")
+        s3.put_object(Bucket="undone", Key="key", Body=b"x")
+        s3.delete_object(Bucket="undone", Key="key")
+        s3.delete_bucket(Bucket="undone")
+        call("undo_buckets")
+        call("undo_list", bucket="undone")
+        self.assertEqual(call("undo_restore", {"time": "1h"}, bucket="undone")["restored"], 1)
+        call("undo_rewind", {"time": "0s", "dryRun": True}, bucket="undone")
+        call("undo_purge", {}, bucket="undone")
+        call("undo_setWindow", {"window": "1h"}, bucket="undone")
 
     def backups(self, call):
         def is_idle():

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from cluster import Cluster, clock_ahead, http_get, wait_until
 from cluster_case import ClusterCase
+from undo_case import undo
 
 
 def chunk_copies(cluster):
@@ -96,8 +97,10 @@ class Figures(StatusCase):
         """objects, bytes, free space and tolerated failures, as text and JSON"""
         bucket = self.bucket()
         self.healthy()
+        for other in undo(self.cluster, "list")["buckets"]:
+            undo(self.cluster, "purge", other["name"], "--id", other["id"])
         before = self.cluster.status()["usage"]
-        for key, size in (("a", 100), ("b", 300_000), ("a", 0)):
+        for key, size in (("a", 100), ("b", 200_000), ("b", 300_000), ("a", 0)):
             self.cluster.s3().put_object(Bucket=bucket, Key=key, Body=b"x" * size)
         report = self.cluster.status()
         self.assertEqual(
@@ -105,7 +108,8 @@ class Figures(StatusCase):
         )
         free = [node["freeBytes"] for node in report["nodes"] if node["role"] == "storage"]
         self.assertEqual(report["space"]["freeBytes"], sum(free))
-        self.assertEqual(report["space"]["usableBytes"], min(free) - (64 << 20))
+        # The overwritten chunk is in the undo history, which gives way to new objects.
+        self.assertEqual(report["space"]["usableBytes"], min(free) - (64 << 20) + 200_000)
         self.tolerates(1, 2)
         text = self.cluster.dstnode("status").stdout
         self.assertIn(f"stored: {before['objects'] + 2} objects", text)
