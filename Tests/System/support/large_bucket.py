@@ -163,9 +163,11 @@ class LargeBucket:
             ids = map(self._chunk, range(self.chunk_count))
             keys = ([chunk[2:6] + chunk[:2] + chunk[6:]] for chunk in ids)
             database.executemany("INSERT INTO named VALUES (?)", keys)
+            # The other bodies belong to the undo history.
+            (body,) = database.execute("SELECT bodies.body FROM bodies JOIN heads ON row = body_row").fetchone()
             database.execute(
                 f"""{NUMBERS} INSERT INTO bodies SELECT :base + n, :body FROM numbers WHERE :count > 0""",
-                {**values, "count": inline, "body": database.execute("SELECT body FROM bodies").fetchone()[0]},
+                {**values, "count": inline, "body": body},
             )
             database.commit()
 
