@@ -153,10 +153,12 @@ class Repair(unittest.TestCase):
         self.assertEqual(self.cluster.dstnode("node", "drain", "s3").returncode, 0)
 
         leader = self.cluster.node("c1")
-        wait_until("an incomplete move", lambda: metric(leader, "repair_incomplete_moves") == 1, 180)
+        wait_until("an incomplete move", lambda: metric(leader, "repair_incomplete_moves") >= 1, 180)
         leader.wait_for_log("chunks of a partition have no readable copy left")
         self.assertGreaterEqual(metric(new, "repair_uncopied_chunks"), 1)
         wait_until("the other moves", lambda: metric(leader, "repair_pending_partitions") == 0, 180)
+        # The partition moves twice if the new node has taken another node's copy before the drain began.
+        self.assertIn(metric(leader, "repair_incomplete_moves"), (1, 2))
         self.assert_readable({"intact": 200 * KIB})
         # The commit has requested a census, and that keeps the cluster from looking healthy.
         self.assertEqual(self.cluster.status_code(), 2)
