@@ -75,7 +75,7 @@ extraEnvFrom: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# Fixed at installation. docs/operate/kubernetes.md shows how to enlarge the volumes.
+# Fixed at installation. docs/deploy/kubernetes.md shows how to enlarge the volumes.
 persistence:
   # false (standalone only) loses all data with the pod.
   enabled: true

@@ -81,7 +81,7 @@ def _setting(text: str) -> tuple[str, Any]:
 def _parser(command: str, description: str, is_cloud_optional: bool) -> Parser:
     parser = Parser(
         prog=command, description=description, allow_abbrev=False,
-        epilog="See docs/deploy/cloud-quickstart.md.",
+        epilog="See docs/deploy/cloud.md.",
     )
     parser.add_argument("cloud", choices=list(PROVIDERS), nargs="?" if is_cloud_optional else None)
     parser.add_argument(

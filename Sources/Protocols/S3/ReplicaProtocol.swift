@@ -1,7 +1,7 @@
 import Core
 
 /// The extension of S3 by which one cluster stores versions in another, with their ids and times.
-/// docs/reference/replica-protocol.md describes it.
+/// docs/objects/replication.md describes it.
 ///
 /// Its requests are POSTs to an object, which no server can mistake for a plain write.
 package enum ReplicaProtocol {

@@ -165,7 +165,7 @@ class MinIODefaults(ContainerCase):
         minio.kill()
         docker("start", self.name)
         self.assert_kept()
-        page = (CHECKOUT / "docs/deploy/minio.md").read_text()
+        page = (CHECKOUT / "docs/minio/replace.md").read_text()
         for command in re.findall(r"(?m)^docker compose exec minio (.+)", page):
             docker("exec", self.name, "sh", "-c", command, seconds=300)
         self.assertFalse((minio.data / ".minio.sys").exists())

@@ -1,4 +1,4 @@
-"""The compose procedures of docs/operate/recovery.md, word for word."""
+"""The compose procedures of docs/recover/lost-quorum.md, word for word."""
 
 import re
 
@@ -21,7 +21,7 @@ class Recovery(ComposeCase):
         return Project("recovery", ["compose.yaml"])
 
     def follow(self, procedure, bucket):
-        blocks = dict(BLOCK.findall((CHECKOUT / "docs/operate/recovery.md").read_text()))
+        blocks = dict(BLOCK.findall((CHECKOUT / "docs/recover/lost-quorum.md").read_text()))
         self.assertEqual(sorted(blocks), ["recover", "rejoin", "restore"])
         cluster = self.cluster
         for name in (procedure, "rejoin"):

@@ -111,7 +111,7 @@ class Values(ReleaseCase):
 
     def test_outbound_examples(self):
         """the manual's CA is mounted where its setting points, and a new role restarts the pods"""
-        private, eks = examples("reference/helm-chart.md", "Backups, private CAs and proxies")
+        private, eks = examples("deploy/kubernetes.md", "Backups, private CAs and proxies")
         workload = self.render("-f", self.write("private.yaml", private))["StatefulSet", NAME]
         mounts = [mount["mountPath"] for mount in pod_of(workload)["containers"][0]["volumeMounts"]]
         self.assertIn(str(Path(variables(workload)["BACKUP_S3_CA_FILE"]).parent), mounts)

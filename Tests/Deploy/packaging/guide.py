@@ -9,8 +9,8 @@ PAGES = [
     "deploy/https.md",
     "operate/secrets.md",
     "operate/upgrade.md",
-    "operate/recovery.md",
-    "reference/deployment.md",
+    "recover/lost-quorum.md",
+    "deploy/single-node.md",
 ]
 BLOCK = re.compile(r"^<!-- run: (\w+) -->\n```sh\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 

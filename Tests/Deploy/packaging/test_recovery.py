@@ -1,4 +1,4 @@
-"""The systemd procedures of docs/operate/recovery.md, word for word."""
+"""The systemd procedures of docs/recover/lost-quorum.md, word for word."""
 
 import shutil
 

@@ -15,7 +15,7 @@ from pod_watch import PodWatch
 from release import CHART, NAME, ReleaseCase
 from service_load import FLOOD_OBJECT_BYTES, Flood, Service
 
-# The least limits of docs/reference/storage.md, for a single node and in a cluster.
+# The least limits of docs/deploy/sizing.md, for a single node and in a cluster.
 STANDALONE_MIB, DISTRIBUTED_MIB = 160, 192
 TIMEOUT = f"--timeout={WAIT_SECONDS}s"
 

@@ -302,7 +302,7 @@ class ServerURLs(ServiceCase):
             restart(each, MINIO_ROOT_PASSWORD=cluster.secret_key)
         wait_until("each server is named", lambda: cluster.dstnode("status").stdout.count(note) == 3)
 
-        values, *rounds = examples("reference/minio-clusters.md", "After a change of the root password")
+        values, *rounds = examples("minio/replace.md", "After a change of the root password")
         values = adapt(values, {"/data1": node.data / "d1"})
         for script in rounds:
             if "dstnode" in script:

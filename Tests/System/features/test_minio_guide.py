@@ -1,4 +1,4 @@
-"""Runs the commands of docs/deploy/minio-migration.md, and checks the names in the pages on MinIO."""
+"""Runs the commands of docs/minio/migrate.md, and checks the names in the pages on MinIO."""
 
 import os
 import re
@@ -15,7 +15,7 @@ from cluster import DSTNODE, http_get, s3_client
 from migration_case import MigrationCase, put_parts
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
-GUIDE = (DOCS / "deploy/minio-migration.md").read_text()
+GUIDE = (DOCS / "minio/migrate.md").read_text()
 PAGE = GUIDE + "".join(
     (DOCS / f"{name}.md").read_text() for name in ("deploy/minio", "reference/minio-equivalents", "reference/minio-image")
 )

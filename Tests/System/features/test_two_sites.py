@@ -1,4 +1,4 @@
-"""Replication in both directions between two clusters, set up as docs/operate/failover.md says."""
+"""Replication in both directions between two clusters, set up as docs/recover/failover.md says."""
 
 import datetime
 import hashlib
@@ -20,7 +20,7 @@ from replica_requests import send
 from targets import add_target, run, wait_drained
 from vault_server import VaultServer, needs_vault
 
-GUIDE = (Path(__file__).parents[3] / "docs/operate/failover.md").read_text()
+GUIDE = (Path(__file__).parents[3] / "docs/recover/failover.md").read_text()
 POLICY, RULES = re.findall(r"(?s)```json\n(.*?)```", GUIDE)
 LATER = datetime.datetime(2200, 1, 1, tzinfo=datetime.timezone.utc)
 # What the guide had before it replicated deletions, and clusters still store.

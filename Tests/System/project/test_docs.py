@@ -17,9 +17,9 @@ MAIN_TASKS = {
     "install one container": "deploy/single-node.md#start-it",
     "install on Kubernetes": "deploy/kubernetes.md#install",
     "install on machines": "deploy/systemd.md",
-    "connect an application": "connect.md#configure-the-client",
+    "connect an application": "applications/connect.md#configure-the-client",
     "replace a disk": "operate/nodes.md#replace-a-storage-node",
-    "restore": "operate/recovery.md#rebuild-the-quorum",
+    "restore": "recover/lost-quorum.md#rebuild-the-quorum",
     "upgrade": "operate/upgrade.md",
 }
 FENCE = re.compile(r"^ *```.*?^ *```$", re.MULTILINE | re.DOTALL)

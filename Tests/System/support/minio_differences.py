@@ -1,4 +1,4 @@
-"""The requests that docs/access/minio-import.md lets a cluster deny although MinIO allows them."""
+"""The requests that docs/minio/users.md lets a cluster deny although MinIO allows them."""
 
 import re
 from fnmatch import fnmatchcase
@@ -84,7 +84,7 @@ DIFFERENCES = [
 
 
 def is_documented(request, statements):
-    # docs/reference/minio-admin.md: a policy grants no admin rights, and self-service needs a policy that does not deny it.
+    # docs/minio/admin-api.md: a policy grants no admin rights, and self-service needs a policy that does not deny it.
     return request.startswith("ADMIN") or any(
         re.search(pattern, request) and any(map(explains, statements)) for pattern, explains in DIFFERENCES
     )

@@ -98,7 +98,7 @@ class ObjectClient:
         return any(key.startswith(other + "/") for other in self.run.keys)
 
     def await_limits(self, key):
-        """Of hidden keys, as docs/reference/migration.md gives them: only the clock ends these states."""
+        """Of hidden keys, as docs/minio/migrate.md gives them: only the clock ends these states."""
         if self.may_be_hidden(key):
             time.sleep(1 - time.time() % 1)
         is_parent = any(other.startswith(key + "/") for other in self.run.keys)

@@ -151,7 +151,7 @@ class Migration(Steps):
 
 
 class Replication(Steps):
-    """Follows docs/operate/failover.md."""
+    """Follows docs/recover/failover.md."""
 
     def steps(self):
         if self.state.is_migrating:
@@ -321,7 +321,7 @@ class Replication(Steps):
 
 
 class Backups(Steps):
-    """Follows docs/operate/restore.md."""
+    """Follows docs/recover/restore.md."""
 
     def steps(self):
         return {self.restore_drill: 0.3, self.restore: 2.5, self.back_up: 0.5} if self.run.backup else {self.back_up: 3}

@@ -168,7 +168,7 @@ struct IAMActionTests {
 
     @Test func `the reference lists exactly the actions`() throws {
         let root = #filePath.split(separator: "/", omittingEmptySubsequences: false).dropLast(4)
-        let path = (root + ["docs/reference/iam-api.md"]).joined(separator: "/")
+        let path = (root + ["docs/access/iam.md"]).joined(separator: "/")
         let sections = try String(contentsOfFile: path, encoding: .utf8).components(
             separatedBy: "\n## ")
         let table = try #require(sections.first { $0.hasPrefix("Actions") })

@@ -1,4 +1,4 @@
-# Tested by ../tests/data.yml. Each alert has an entry in docs/operate/runbook-data.md.
+# Tested by ../tests/data.yml. Each alert has an entry in docs/operate/runbook.md.
 groups:
   - name: dstorage-data
     rules:
@@ -7,7 +7,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} object(s) have lost data."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageobjectsdamaged
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageobjectsdamaged
 
       - alert: DstorageLastCopy
         expr: |
@@ -17,7 +17,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partition(s) cannot lose another replica node."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragelastcopy
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragelastcopy
 
       - alert: DstorageUnderReplicated
         expr: max by (cluster) (dst_partitions_under_replicated) > 0
@@ -25,7 +25,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partition(s) are under-replicated."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageunderreplicated
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageunderreplicated
 
       - alert: DstorageCopiesMissing
         expr: sum by (cluster) (dst_copies_missing) > 0
@@ -33,7 +33,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} chunk copies or fragments await repair."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecopiesmissing
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecopiesmissing
 
       - alert: DstorageCorruptChunks
         expr: |
@@ -42,7 +42,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.node }} returned corrupt data."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecorruptchunks
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecorruptchunks
 
       - alert: DstorageDiskDamage
         expr: |
@@ -51,14 +51,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Chunk files on {{ $labels.node }} were deleted, truncated or replaced."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragediskdamage
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragediskdamage
 
       - alert: DstorageCatalogueReplicaDiffered
         expr: sum by (cluster) (increase(dst_catalogue_differences_total[1h])) > 0
         labels: {severity: warning}
         annotations:
           summary: "A replica of the catalogue differed from the others."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecataloguereplicadiffered
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecataloguereplicadiffered
 
       - alert: DstorageStorageNodeNearlyFull
         expr: dst_used_bytes / (dst_used_bytes + dst_free_bytes) > 0.9
@@ -66,7 +66,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Storage node {{ $labels.node }} is {{ $value | humanizePercentage }} full."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragestoragenodenearlyfull
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragestoragenodenearlyfull
 
       - alert: DstorageClusterNearlyFull
         expr: |
@@ -76,7 +76,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The storage nodes are {{ $value | humanizePercentage }} full."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageclusternearlyfull
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageclusternearlyfull
 
       - alert: DstorageHold
         expr: max by (cluster) (dst_hold) > 0
@@ -84,14 +84,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The cluster is on hold and frees no space."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragehold
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragehold
 
       - alert: DstorageSweepBrake
         expr: dst_sweep_brake_engaged > 0
         labels: {severity: warning}
         annotations:
           summary: "The sweep brake is engaged on {{ $labels.node }}."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragesweepbrake
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragesweepbrake
 
       - alert: DstorageGarbageNotCollected
         expr: |
@@ -101,7 +101,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Deleted data has awaited garbage collection for over a day."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragegarbagenotcollected
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragegarbagenotcollected
 
       # Before the first census, the coordinator's uptime stands in for its age. The roles of a
       # NODE_TYPE=all process differ in the label `node`, and only one has the process's series.
@@ -117,7 +117,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No census has completed for twice FSCK_INTERVAL."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragefsckoverdue
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragefsckoverdue
 
       # Before the first round, the process's uptime stands in for the age, on each of its disks.
       - alert: DstorageScrubOverdue
@@ -131,7 +131,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No scrub has completed on {{ $labels.node }} for twice SCRUB_INTERVAL."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragescruboverdue
 
       # Each gateway checks its own mount of the target, so one that reports a problem is enough.
       - alert: DstorageBackupFailing
@@ -140,7 +140,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The backup target is absent, emptied or replaced, or a backup is failed, late, damaged or unpinned."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragebackupfailing
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragebackupfailing
 
       - alert: DstorageNoRecentBackup
         expr: |
@@ -150,7 +150,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The catalogue has no backup from the last two days."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragenorecentbackup
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragenorecentbackup
 
       - alert: DstorageDiskFailed
         expr: dst_disk_up == 0
@@ -158,7 +158,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Disk {{ $labels.disk }} of {{ $labels.node }} is out of service."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragediskfailed
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragediskfailed
 
       # The counter also shows a gateway that cannot reach a node which is up.
       - alert: DstorageErasureFallback
@@ -169,7 +169,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "New chunks are stored as copies instead of fragments."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageerasurefallback
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageerasurefallback
 
       # `resets` counts decreases: examining objects that need no conversion is progress too.
       - alert: DstorageConversionStalled
@@ -182,7 +182,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The conversion of stored data makes no progress."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageconversionstalled
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageconversionstalled
 
       - alert: DstorageMigrationBlocked
         expr: |
@@ -192,4 +192,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The migration is waiting, or cannot copy some objects."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragemigrationblocked
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragemigrationblocked

@@ -16,7 +16,7 @@ tests:
           - exp_labels: {cluster: a, severity: critical}
             exp_annotations:
               summary: 3 object(s) have lost data.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageobjectsdamaged
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageobjectsdamaged
 
   - name: last copies count unless one copy is all that is configured
     interval: 1m
@@ -33,7 +33,7 @@ tests:
           - exp_labels: {cluster: a, severity: critical}
             exp_annotations:
               summary: 40 partition(s) cannot lose another replica node.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragelastcopy
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragelastcopy
 
   - name: a rebuild takes long, then ends
     interval: 1m
@@ -47,7 +47,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: 500 partition(s) are under-replicated.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageunderreplicated
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageunderreplicated
       - {eval_time: 36m, alertname: DstorageUnderReplicated, exp_alerts: []}
 
   - name: the range leaders' queues are added
@@ -63,7 +63,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: 5 chunk copies or fragments await repair.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecopiesmissing
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecopiesmissing
 
   - name: a copy that was replaced, and one that was not
     interval: 1m
@@ -80,18 +80,18 @@ tests:
           - exp_labels: {cluster: a, node: s1, severity: warning}
             exp_annotations:
               summary: The disk of s1 returned corrupt data.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecorruptchunks
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecorruptchunks
           - exp_labels: {cluster: a, node: s2, severity: warning}
             exp_annotations:
               summary: The disk of s2 returned corrupt data.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecorruptchunks
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecorruptchunks
       - eval_time: 65m
         alertname: DstorageCorruptChunks
         exp_alerts:
           - exp_labels: {cluster: a, node: s2, severity: warning}
             exp_annotations:
               summary: The disk of s2 returned corrupt data.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecorruptchunks
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecorruptchunks
 
   - name: damage that was repaired between scrapes, and damage found at startup
     interval: 1m
@@ -107,14 +107,14 @@ tests:
           - exp_labels: {cluster: a, node: s2, severity: warning}
             exp_annotations:
               summary: Chunk files on s2 were deleted, truncated or replaced.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragediskdamage
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragediskdamage
       - eval_time: 6m
         alertname: DstorageDiskDamage
         exp_alerts:
           - exp_labels: {cluster: a, node: s1, severity: warning}
             exp_annotations:
               summary: Chunk files on s1 were deleted, truncated or replaced.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragediskdamage
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragediskdamage
       - {eval_time: 65m, alertname: DstorageDiskDamage, exp_alerts: []}
 
   - name: a comparison finds a difference
@@ -129,7 +129,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: A replica of the catalogue differed from the others.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragecataloguereplicadiffered
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragecataloguereplicadiffered
       - {eval_time: 65m, alertname: DstorageCatalogueReplicaDiffered, exp_alerts: []}
 
   - name: rebalancing does not relieve a node
@@ -147,7 +147,7 @@ tests:
           - exp_labels: {cluster: a, node: s1, severity: warning}
             exp_annotations:
               summary: Storage node s1 is 95% full.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragestoragenodenearlyfull
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragestoragenodenearlyfull
 
   - name: all nodes together fill up
     interval: 1m
@@ -164,7 +164,7 @@ tests:
           - exp_labels: {cluster: a, severity: critical}
             exp_annotations:
               summary: The storage nodes are 90% full.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageclusternearlyfull
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageclusternearlyfull
 
   - name: a hold is forgotten, then released
     interval: 1m
@@ -178,7 +178,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: The cluster is on hold and frees no space.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragehold
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragehold
       - {eval_time: 66m, alertname: DstorageHold, exp_alerts: []}
 
   - name: the brake engages
@@ -193,7 +193,7 @@ tests:
           - exp_labels: {cluster: a, node: s1, severity: warning}
             exp_annotations:
               summary: The sweep brake is engaged on s1.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragesweepbrake
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragesweepbrake
       - {eval_time: 2m, alertname: DstorageSweepBrake, exp_alerts: []}
 
   - name: old garbage counts unless the cluster is on hold
@@ -211,7 +211,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: Deleted data has awaited garbage collection for over a day.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragegarbagenotcollected
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragegarbagenotcollected
 
   - name: a census is late; with FSCK_INTERVAL off it never is
     interval: 1m
@@ -227,7 +227,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: No census has completed for twice FSCK_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragefsckoverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragefsckoverdue
 
   - name: the first census never completes
     interval: 1m
@@ -242,7 +242,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: No census has completed for twice FSCK_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragefsckoverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragefsckoverdue
 
   - name: a late round, a first round that never ends, and one on time
     interval: 1m
@@ -263,18 +263,18 @@ tests:
           - exp_labels: {cluster: a, instance: s1, node: s1, severity: warning}
             exp_annotations:
               summary: No scrub has completed on s1 for twice SCRUB_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragescruboverdue
       - eval_time: 181m
         alertname: DstorageScrubOverdue
         exp_alerts:
           - exp_labels: {cluster: a, instance: s1, node: s1, severity: warning}
             exp_annotations:
               summary: No scrub has completed on s1 for twice SCRUB_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragescruboverdue
           - exp_labels: {cluster: a, instance: s2, node: s2, severity: warning}
             exp_annotations:
               summary: No scrub has completed on s2 for twice SCRUB_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragescruboverdue
 
   - name: one disk of a machine never completes a scrub
     interval: 1m
@@ -290,7 +290,7 @@ tests:
           - exp_labels: {instance: m, node: m-2, disk: /2, severity: warning}
             exp_annotations:
               summary: No scrub has completed on m-2 for twice SCRUB_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragescruboverdue
 
   - name: a node with all roles completes neither a census nor a scrub; another completes both
     interval: 1m
@@ -310,14 +310,14 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: No census has completed for twice FSCK_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragefsckoverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragefsckoverdue
       - eval_time: 181m
         alertname: DstorageScrubOverdue
         exp_alerts:
           - exp_labels: {cluster: a, instance: n1, node: n1-storage, severity: warning}
             exp_annotations:
               summary: No scrub has completed on n1-storage for twice SCRUB_INTERVAL.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragescruboverdue
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragescruboverdue
 
   - name: a backup fails
     interval: 1m
@@ -331,7 +331,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: The backup target is absent, emptied or replaced, or a backup is failed, late, damaged or unpinned.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragebackupfailing
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragebackupfailing
 
   - name: one of two gateways finds the target absent, while the last backup is recent, until it is mounted again
     interval: 1m
@@ -346,7 +346,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: The backup target is absent, emptied or replaced, or a backup is failed, late, damaged or unpinned.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragebackupfailing
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragebackupfailing
       - {eval_time: 17m, alertname: DstorageBackupFailing, exp_alerts: []}
 
   - name: an old backup, none at all, and a recent one
@@ -365,11 +365,11 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: The catalogue has no backup from the last two days.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragenorecentbackup
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragenorecentbackup
           - exp_labels: {cluster: b, severity: warning}
             exp_annotations:
               summary: The catalogue has no backup from the last two days.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragenorecentbackup
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragenorecentbackup
 
   - name: one disk of two fails
     interval: 1m
@@ -384,7 +384,7 @@ tests:
           - exp_labels: {cluster: a, node: s1, disk: /d1, severity: warning}
             exp_annotations:
               summary: Disk /d1 of s1 is out of service.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragediskfailed
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragediskfailed
 
   - name: too few disks and a gateway that cannot reach one count, and a restart does not
     interval: 1m
@@ -400,11 +400,11 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: New chunks are stored as copies instead of fragments.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageerasurefallback
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageerasurefallback
           - exp_labels: {cluster: b, severity: warning}
             exp_annotations:
               summary: New chunks are stored as copies instead of fragments.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageerasurefallback
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageerasurefallback
 
   - name: a conversion stalls while others convert, examine or are paused
     interval: 1m
@@ -429,7 +429,7 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: The conversion of stored data makes no progress.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstorageconversionstalled
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstorageconversionstalled
 
   - name: migrations wait, have failures, are paused or run
     interval: 1m
@@ -454,8 +454,8 @@ tests:
           - exp_labels: {cluster: a, severity: warning}
             exp_annotations:
               summary: The migration is waiting, or cannot copy some objects.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragemigrationblocked
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragemigrationblocked
           - exp_labels: {cluster: b, severity: warning}
             exp_annotations:
               summary: The migration is waiting, or cannot copy some objects.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-data.md#dstoragemigrationblocked
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragemigrationblocked

@@ -16,7 +16,7 @@ tests:
           - exp_labels: {cluster: a, kind: notification, target: a, severity: warning}
             exp_annotations:
               summary: Deliveries to the target a fail.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-targets.md#dstoragetargetfailing
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetargetfailing
 
   - name: a working, a paused and a failing target are behind
     interval: 1m
@@ -38,7 +38,7 @@ tests:
           - exp_labels: {cluster: a, kind: notification, target: a, severity: warning}
             exp_annotations:
               summary: The target a is more than 15 minutes behind.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-targets.md#dstoragetargetlagging
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetargetlagging
 
   - name: a target stays paused
     interval: 1m
@@ -53,7 +53,7 @@ tests:
           - exp_labels: {cluster: a, kind: notification, target: a, severity: warning}
             exp_annotations:
               summary: The target a is paused.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-targets.md#dstoragetargetpaused
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetargetpaused
 
   - name: a queue of events and one of replicas fill
     interval: 1m
@@ -70,7 +70,7 @@ tests:
           - exp_labels: {cluster: a, kind: notification, target: a, severity: critical}
             exp_annotations:
               summary: The event queue of the target a is nearly full.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-targets.md#dstoragetargetqueuenearlyfull
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetargetqueuenearlyfull
 
   - name: events are dropped
     interval: 1m
@@ -84,7 +84,7 @@ tests:
           - exp_labels: {cluster: a, kind: notification, target: a, severity: warning}
             exp_annotations:
               summary: Changes for the target a were dropped.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-targets.md#dstoragetargetgap
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetargetgap
 
   - name: a retry fails for one target and succeeds for another
     interval: 1m
@@ -99,4 +99,4 @@ tests:
           - exp_labels: {cluster: a, kind: notification, target: a, severity: warning}
             exp_annotations:
               summary: The target a has refused changes.
-              runbook_url: file:///usr/share/doc/dstnode/operate/runbook-targets.md#dstoragetargetrefusedchanges
+              runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetargetrefusedchanges

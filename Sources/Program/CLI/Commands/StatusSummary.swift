@@ -149,7 +149,7 @@ struct StatusSummary {
             return "No backup has completed: see `dstnode help backup`."
         }
         if report.mayFail?.overall.disks == 0, report.backup?.dataAgeSeconds == nil {
-            return "No backup has the objects' data: see docs/operate/complete-backups.md."
+            return "No backup has the objects' data: see docs/recover/backup.md."
         }
         return "Nothing to do."
     }

@@ -73,7 +73,7 @@ enum DerivedSecrets {
             metadata: ["settings": "\(names.joined(separator: ", "))"])
         return "a former root password still yields \(names.joined(separator: " and ")), so anyone "
             + "who knows it can join a server or decrypt the disks: see \"After a change of the "
-            + "root password\" in docs/reference/minio-clusters.md"
+            + "root password\" in docs/minio/replace.md"
     }
 
     static func mark(_ secrets: [[UInt8]], in layout: AllInOneLayout) throws {

@@ -23,7 +23,7 @@ enum StartBanner {
             do { try await gateway.clocks.sleep(for: backoff.next()) } catch { return }
         }
         // MinIO's releases have used both labels.
-        let banner = text + "Docs: dstnode --help\nDocumentation: docs/deploy/minio.md\n"
+        let banner = text + "Docs: dstnode --help\nDocumentation: docs/minio/replace.md\n"
         NIOThreadPool.singleton.submit { _ in _ = write(STDERR_FILENO, banner, banner.utf8.count) }
     }
 

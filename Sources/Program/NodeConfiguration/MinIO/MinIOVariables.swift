@@ -105,6 +105,6 @@ enum MinIOVariables {
         if name.hasPrefix("MINIO_STORAGE_CLASS_") {
             return "ERASURE_CODING and REPLICATION_FACTOR apply to every storage class"
         }
-        return "docs/reference/minio-equivalents.md lists the variables that are read"
+        return "docs/minio/differences.md lists the variables that are read"
     }
 }

@@ -16,7 +16,7 @@ extension NodeConfiguration {
                     + "in place by several nodes; nothing was changed",
                 "give one node all the drives as directories, or keep MinIO running, start "
                     + "dstorage on empty volumes, and copy the objects with "
-                    + "`dstnode migrate start`: see docs/deploy/minio-migration.md")
+                    + "`dstnode migrate start`: see docs/minio/migrate.md")
         }
         if let drive = contents.conflictingDrive {
             reader.refuse(

@@ -179,7 +179,7 @@ extension MetricDescriptions {
         title: "Repair, fsck and hold",
         scope: """
             Every coordinator. Aggregate with `max`, except `dst_copies_missing` and the counter, \
-            which take `sum`. A census is one run of [fsck](../operate/fsck.md).
+            which take `sum`. A census is one run of [fsck](../operate/integrity.md).
             """,
         metrics: [
             .gauge(

@@ -40,7 +40,7 @@ extension MetricDescriptions {
     static let storageMaintenance = MetricDescription.Section(
         title: "Scrub and repair traffic",
         scope: """
-            Storage nodes. See [Scrub](../operate/scrub.md) and [Repair](../operate/repair.md).
+            Storage nodes. See [Scrub](../operate/integrity.md) and [Repair](../operate/repair.md).
             """,
         metrics: [
             .gauge(

@@ -2,7 +2,7 @@ extension MetricDescriptions {
     static let targets = MetricDescription.Section(
         title: "Targets",
         scope: """
-            Every gateway exports the same values for each [target](../operate/targets.md), so \
+            Every gateway exports the same values for each [target](../objects/targets.md), so \
             aggregate with `max`. `kind` is `notification` or `replication`. They are absent while \
             a range has no leader.
             """,

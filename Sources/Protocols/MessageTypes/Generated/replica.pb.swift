@@ -8,7 +8,7 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// What two clusters exchange in bucket replication. See docs/reference/replica-protocol.md.
+/// What two clusters exchange in bucket replication. See docs/objects/replication.md.
 
 #if canImport(FoundationEssentials)
 import FoundationEssentials

@@ -54,7 +54,7 @@ final class ChangedPolicies: Sendable {
                 "an earlier release enforced only part of these policies from MinIO, so their "
                     + "meaning has changed: \(names.joined(separator: ", ")). Review each, and "
                     + "write it again with `mc admin policy create` or `mc admin accesskey edit`. "
-                    + "If it stays listed, reword its Deny: see docs/reference/minio-admin.md")
+                    + "If it stays listed, reword its Deny: see docs/minio/admin-api.md")
         }
         if unchecked > 0, ContinuousClock.now > deadline {
             notes.append(

@@ -158,7 +158,7 @@ struct ReplicationSurvey {
         let disk = only.disk.isEmpty ? "the disk of DATA_PATH" : "disk \(only.disk)"
         return "the only copy of the catalogue is on \(disk) of \(only.machine): if that "
             + "disk fails, no object can be read until a backup is restored. Keep backups on "
-            + "another disk or machine, or use three disks: see docs/operate/backup.md"
+            + "another disk or machine, or use three disks: see docs/recover/backup.md"
     }
 
     private func change(_ report: ClusterReport) -> ReplicationChange? {

@@ -1,4 +1,4 @@
-# Tested by ../tests/targets.yml. Each alert has an entry in docs/operate/runbook-targets.md.
+# Tested by ../tests/targets.yml. Each alert has an entry in docs/operate/runbook.md.
 groups:
   - name: dstorage-targets
     rules:
@@ -8,7 +8,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Deliveries to the target {{ $labels.target }} fail."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-targets.md#dstoragetargetfailing
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetargetfailing
 
       - alert: DstorageTargetLagging
         expr: |
@@ -18,7 +18,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The target {{ $labels.target }} is more than 15 minutes behind."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-targets.md#dstoragetargetlagging
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetargetlagging
 
       - alert: DstorageTargetPaused
         expr: max by (cluster, kind, target) (dst_target_paused) > 0
@@ -26,7 +26,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The target {{ $labels.target }} is paused."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-targets.md#dstoragetargetpaused
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetargetpaused
 
       - alert: DstorageTargetQueueNearlyFull
         expr: |
@@ -34,14 +34,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The event queue of the target {{ $labels.target }} is nearly full."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-targets.md#dstoragetargetqueuenearlyfull
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetargetqueuenearlyfull
 
       - alert: DstorageTargetGap
         expr: max by (cluster, kind, target) (dst_target_gap_changes) > 0
         labels: {severity: warning}
         annotations:
           summary: "Changes for the target {{ $labels.target }} were dropped."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-targets.md#dstoragetargetgap
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetargetgap
 
       - alert: DstorageTargetRefusedChanges
         expr: max by (cluster, kind, target) (max_over_time(dst_target_refused_changes[5m])) > 0
@@ -49,4 +49,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The target {{ $labels.target }} has refused changes."
-          runbook_url: file:///usr/share/doc/dstnode/operate/runbook-targets.md#dstoragetargetrefusedchanges
+          runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragetargetrefusedchanges
