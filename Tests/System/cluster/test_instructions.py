@@ -7,7 +7,7 @@ import pytest
 from cluster_case import OwnClusterCase
 from instruction_counts import CountedCluster
 
-# A quarter above the counts in docs/performance.md, for the background work on a busy machine.
+# A quarter above the counts in docs/internals/performance.md, for the background work on a busy machine.
 BUDGETS = {"PUT": 600_000, "GET": 440_000, "HEAD": 375_000}
 
 
