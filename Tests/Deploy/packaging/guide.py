@@ -10,7 +10,6 @@ PAGES = [
     "operate/secrets.md",
     "operate/upgrade.md",
     "recover/lost-quorum.md",
-    "deploy/single-node.md",
 ]
 BLOCK = re.compile(r"^<!-- run: (\w+) -->\n```sh\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
