@@ -16,9 +16,7 @@ from migration_case import MigrationCase, put_parts
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
 GUIDE = (DOCS / "minio/migrate.md").read_text()
-PAGE = GUIDE + "".join(
-    (DOCS / f"{name}.md").read_text() for name in ("deploy/minio", "reference/minio-equivalents", "reference/minio-image")
-)
+PAGES = "".join(page.read_text() for page in sorted((DOCS / "minio").glob("*.md")))
 COPY_FIRST = ["Prepare", "Start the copy", "Import the users", "Copy first, then switch", "Finish"]
 SWITCH_FIRST = ["Prepare", "Start the copy", "Import the users", "Switch first", "Roll back"]
 
@@ -116,9 +114,7 @@ class Names(unittest.TestCase):
             reference = reference.replace(f"[{group.lower()}]", flags)
         pieces = re.split(r"(?m)^#+ `?(dstnode[^`\n]*)`?$", reference)
         helps = dict(zip(pieces[1::2], pieces[2::2]))
-        pages = ("migration", "minio-admin", "minio-takeover", "minio-clusters")
-        spans = self.spans(PAGE + "".join((DOCS / f"reference/{name}.md").read_text() for name in pages))
-        commands = [span for span in spans if span.startswith("dstnode ")]
+        commands = [span for span in self.spans(PAGES) if span.startswith("dstnode ")]
         self.assertGreater(len(commands), 30)
         for command in commands:
             with self.subTest(command):
@@ -129,6 +125,8 @@ class Names(unittest.TestCase):
 
     def test_settings_exist(self):
         known = self.spans((DOCS / "reference/configuration.md").read_text())
-        names = set(re.findall(r"`(?!MINIO_|MC_|SSL_|OLD_|NEW_|READER_|SOURCE_)([A-Z][A-Z0-9_]+)[`=]", PAGE))
+        # Two settings that only `dstnode settings set` takes, and a storage class.
+        known += ["BLOCK_PUBLIC_ACCESS", "DEFAULT_OBJECT_OWNERSHIP", "STANDARD"]
+        names = set(re.findall(r"`(?!MINIO_|MC_|SSL_|OLD_|NEW_|READER_|SOURCE_)([A-Z][A-Z0-9_]+)[`=]", PAGES))
         self.assertGreater(len(names), 20)
         self.assertEqual(names - set(known), set())
