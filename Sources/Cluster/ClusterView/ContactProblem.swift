@@ -3,7 +3,7 @@ import Wire
 /// Why a node has no contact with the coordinators, for operators.
 package struct ContactProblem: Hashable, Sendable, ExpressibleByStringInterpolation {
     package let text: String
-    /// ``text`` without the socket errors, which repeat each address twice.
+    /// ``text`` without the socket errors.
     package let brief: String
 
     init(text: String, brief: String) {
@@ -14,7 +14,7 @@ package struct ContactProblem: Hashable, Sendable, ExpressibleByStringInterpolat
     package init(stringLiteral text: String) { self.init(text: text, brief: text) }
 
     init(_ error: WireError, at address: String) {
-        text = "\(address): \(error)"
+        text = "\(address): " + "\(error)".replacing("(\(address): ", with: "(")
         brief = if case .unreachable = error { "\(address) is unreachable" } else { text }
     }
 

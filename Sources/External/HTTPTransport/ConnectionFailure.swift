@@ -1,4 +1,5 @@
 import AsyncHTTPClient
+import Core
 import Foundation
 import NIOCore
 import NIOHTTP1
@@ -29,7 +30,7 @@ package enum ConnectionFailure {
         case ChannelError.connectTimeout: .other
         case is ChannelError, NIOSSLError.uncleanShutdown: .closed
         case is NIOSSLError, is NIOSSLExtraError, is BoringSSLError:
-            "\(error)".contains("WRONG_VERSION_NUMBER") ? .other : .certificate
+            String(describing: error).contains("WRONG_VERSION_NUMBER") ? .other : .certificate
         default: .other
         }
     }
@@ -56,8 +57,9 @@ package enum ConnectionFailure {
         case is ChannelError, NIOSSLError.uncleanShutdown: reason(ofClient: .remoteConnectionClosed)
         case is HTTPParserError: "the response is not HTTP"
         case is NIOTooManyBytesError: "the response is too large"
-        case is NIOSSLError, is NIOSSLExtraError, is BoringSSLError: reason(ofTLS: "\(error)")
-        default: ErrorText.sanitized(error.localizedDescription)
+        case is NIOSSLError, is NIOSSLExtraError, is BoringSSLError:
+            reason(ofTLS: String(describing: error))
+        default: ErrorText.sanitized("\(error)")
         }
     }
 
@@ -87,4 +89,16 @@ package enum ConnectionFailure {
         default: error.shortDescription
         }
     }
+}
+
+extension HTTPClientError: LibraryError {
+    package var operatorMessage: String { ConnectionFailure.reason(self) }
+}
+
+extension HTTPParserError: LibraryError {
+    package var operatorMessage: String { "the HTTP message is malformed or incomplete" }
+}
+
+extension NIOTooManyBytesError: LibraryError {
+    package var operatorMessage: String { ConnectionFailure.reason(self) }
 }

@@ -145,7 +145,8 @@ final class PortSniffer: ChannelDuplexHandler, RemovableChannelHandler {
         configuration.logger.debug(
             "connection closed",
             metadata: [
-                "reason": "\(reason)", "peer": "\(context.channel.remoteAddress.debugDescription)",
+                "reason": "\(reason)",
+                "peer": "\(context.channel.remoteAddress?.description ?? "unknown")",
             ])
         context.close(promise: nil)
     }

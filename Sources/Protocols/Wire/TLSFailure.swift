@@ -16,15 +16,4 @@ enum TLSFailure {
         return "the peer does not accept this node's certificate; compare the clocks and "
             + "CLUSTER_SECRET of both; the peer's log says why"
     }
-
-    /// Returns the error's text without BoringSSL's source locations.
-    static func describe(_ error: any Error) -> String {
-        guard case BoringSSLError.sslError(let stack) = error, !stack.isEmpty else {
-            return "\(error)"
-        }
-        return stack.map { entry in
-            let text = "\(entry)"
-            return text.firstRange(of: " at /").map { String(text[..<$0.lowerBound]) } ?? text
-        }.joined(separator: ", ")
-    }
 }

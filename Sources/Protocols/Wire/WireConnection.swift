@@ -199,7 +199,7 @@ final class WireConnection: ChannelDuplexHandler, @unchecked Sendable {
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         let refusal = certificate.refusal ?? TLSFailure.refusal(error)
-        let reason = refusal ?? TLSFailure.describe(error)
+        let reason = refusal ?? "\(error)"
         if state == .handshaking {
             if refusal != nil || !isClient { warn("node protocol handshake refused", reason) }
             close(refusal == nil ? .unreachable(reason) : .refused(reason))

@@ -87,7 +87,7 @@ struct EndpointConnection: S3Transport {
     private func unreachable(_ error: any Error) -> Unreachable {
         var failure = Unreachable(endpoint: endpoint, reason: ConnectionFailure.reason(error))
         if case NIOSSLError.handshakeFailed = error,
-            "\(error)".contains("CERTIFICATE_VERIFY_FAILED")
+            String(describing: error).contains("CERTIFICATE_VERIFY_FAILED")
         {
             failure.advice =
                 "check that the certificate has not expired, and name a private CA with "

@@ -89,7 +89,7 @@ private final class TLSObserver: ChannelInboundHandler {
             logger.debug(
                 "HTTPS handshake failed",
                 metadata: [
-                    "reason": "\(TLSFailure.describe(reason))",
+                    "reason": "\(reason)",
                     "peer": "\(context.channel.remoteAddress?.ipAddress ?? "unknown")",
                 ])
         }

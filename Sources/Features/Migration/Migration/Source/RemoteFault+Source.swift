@@ -101,9 +101,9 @@ extension SourceError {
         switch error {
         case is CancellationError: self = .unavailable("the request to the source was cancelled")
         case is Download.Timeout: self = .unavailable("the source at \(endpoint) timed out")
-        case is NIOSSLError where "\(error)".contains("WRONG_VERSION_NUMBER"):
+        case is NIOSSLError where String(describing: error).contains("WRONG_VERSION_NUMBER"):
             self = .refused("the source at \(endpoint) does not use TLS: use http:// in its URL")
-        case is NIOSSLError where "\(error)".contains("CERTIFICATE_VERIFY_FAILED"):
+        case is NIOSSLError where String(describing: error).contains("CERTIFICATE_VERIFY_FAILED"):
             self = .refused(
                 "the certificate of \(endpoint) is not trusted or has expired: name its CA with "
                     + "--source-ca-file")
