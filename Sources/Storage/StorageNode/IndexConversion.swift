@@ -22,6 +22,8 @@ struct IndexConversion: Sendable {
 
     /// Returns when the index has checksums.
     func run() async throws {
+        // A new disk starts in the oldest format too, which is no upgrade to report.
+        let level: Logger.Level = store.usage.chunkCount == 0 ? .debug : .info
         while featureVersion() < FeatureVersion.integrity {
             try await clocks.tick(every: Self.pause)
         }
@@ -33,7 +35,9 @@ struct IndexConversion: Sendable {
                     try raiseDirectoryFormat()
                     return try store.addIndexChecksums(until: $0)
                 }
-                if isConverted { logger.info("page checksums added to the chunk index") }
+                if isConverted {
+                    logger.log(level: level, "page checksums added to the chunk index")
+                }
                 return report(nil)
             } catch {
                 try Task.checkCancellation()

@@ -80,7 +80,8 @@ final class ChecksumController: Sendable {
     /// - Returns: Whether the replica has checksums afterwards.
     private func convert(_ store: SQLiteStore, of range: RangeID) async throws -> Bool {
         let conversion: ChecksumConversion = store.beginConversion()
-        if !store.isNew { blockers.withLock { $0[range] = "it is being rewritten" } }
+        let isNew: Bool = store.isNew
+        if !isNew { blockers.withLock { $0[range] = "it is being rewritten" } }
         var failure: (any Error)?
         do {
             try await checks.thread.runInterruptibly { [diskSpace = context.consensus.diskSpace] in
@@ -102,7 +103,9 @@ final class ChecksumController: Sendable {
         blockers.withLock { $0[range] = failure.map { "\($0)" } }
         var metadata: Logger.Metadata = ["range": "\(range)"]
         guard let failure else {
-            context.logger.info("page checksums added to a catalogue replica", metadata: metadata)
+            context.logger.log(
+                level: isNew ? .debug : .info, "page checksums added to a catalogue replica",
+                metadata: metadata)
             return true
         }
         if (failure as? CatalogueError)?.isDamage == true {

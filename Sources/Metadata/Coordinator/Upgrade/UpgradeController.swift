@@ -120,7 +120,8 @@ struct UpgradeController: Sendable {
             return "the system range did not confirm the new feature version: try again"
         }
         await mirror.waitFor(revision: result.revision)
-        logger.notice(
+        logger.log(
+            level: isNew ? .debug : .notice,
             "feature version raised: nodes with older binaries can no longer join",
             metadata: ["version": "\(version)"])
         return nil

@@ -73,7 +73,7 @@ enum DerivedSecrets {
             metadata: ["settings": "\(names.joined(separator: ", "))"])
         return "a former root password still yields \(names.joined(separator: " and ")), so anyone "
             + "who knows it can join a server or decrypt the disks: see \"After a change of the "
-            + "root password\" in docs/minio/replace.md"
+            + "root password\" in \"Replace MinIO\" in the manual"
     }
 
     static func mark(_ secrets: [[UInt8]], in layout: AllInOneLayout) throws {

@@ -104,7 +104,7 @@ package struct DiskSurvey: Sendable {
                 try DurableFile.syncDirectory(path + "/..")
             } catch {
                 throw DiskProblem(
-                    "cannot create \(path) (\(error.localizedDescription)): create it, with user "
+                    "cannot create \(path) (\(error)): create it, with user "
                         + "\(geteuid()) as its owner")
             }
         }

@@ -43,6 +43,7 @@ struct StorageProcess: NodeProcess {
             port.sharedWire = { disks.server(for: $0) }
             let listener = try await host.listen(port, as: nil)
             async let _: Void = host.run(supervising: checks)
+            async let _: Void = StartBanner.run(host, checks: checks)
             async let _: Void = DepartureAssembly.run(host, disks.departing)
             async let _: Void = LaunchWatch.run(host) { await disks.launchBlocker() }
             do {

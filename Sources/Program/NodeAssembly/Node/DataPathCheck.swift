@@ -17,7 +17,7 @@ package enum DataPathCheck {
                     + "run `dstnode server` with MinIO's drives as its arguments. To migrate over "
                     + "the network, keep MinIO running on it, start dstorage on a new, "
                     + "empty volume, and copy the objects with `dstnode migrate start`: "
-                    + "see docs/minio/replace.md"
+                    + "see \"Replace MinIO\" in the manual"
             case .owner(let path):
                 "the volume at \(path) can't be written by user \(geteuid()), which runs this "
                     + "container: run `chown -R \(geteuid()):\(getegid())` on the mounted "

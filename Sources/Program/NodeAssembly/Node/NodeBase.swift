@@ -141,6 +141,7 @@ package struct NodeBase: Sendable {
         let supervised = shared?.checks ?? checks
         try await withThrowingTaskGroup(of: Void.self) { tasks in
             tasks.addTask { await host.run(supervising: supervised) }
+            if shared == nil { tasks.addTask { await StartBanner.run(host, checks: checks) } }
             if let disk = checks.disk { tasks.addTask { await disk.run() } }
             if let certificateController { tasks.addTask { await certificateController.run() } }
             if let departing = checks.departing {
