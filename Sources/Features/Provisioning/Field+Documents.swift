@@ -18,7 +18,7 @@ extension Field {
         let isText: Bool = value.text != nil
         do { _ = try Policy(document, kind: kind, showsPosition: isText) } catch {
             let place: String = isText && error.hasPolicyPlace ? "in its JSON text, " : ""
-            throw problem(place + error.message, "see docs/access/policy-language.md")
+            throw problem(place + error.message, "see \"Policy language\" in the manual")
         }
         return document
     }
@@ -78,7 +78,9 @@ extension Field {
             xml.openRoot(root)
             for rule in group { try write(rule, &xml) }
             xml.close(root)
-            document = try place.checked("see docs/deploy/provisioning.md") { try parse(xml.bytes) }
+            document = try place.checked("see \"Provisioning\" in the manual") {
+                try parse(xml.bytes)
+            }
         }
         return document
     }

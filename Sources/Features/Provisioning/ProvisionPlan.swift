@@ -75,7 +75,7 @@ package struct ProvisionPlan {
         let (name, lowercased) = (user.name, user.name.lowercased())
         if let stored = state.users[name] {
             if !stored.isEnabled {
-                warnings.append("user \(name) stays disabled; see `dstnode user enable`")
+                warnings.append("user \(name) stays disabled; see `dstnode account enable`")
             }
             if let email = user.email, email != stored.email {
                 warnings.append("user \(name) keeps its e-mail address, which cannot be changed")
@@ -83,7 +83,8 @@ package struct ProvisionPlan {
         } else if state.deletedUsers.contains(name) {
             noteBlocked(
                 "user \(name) was deleted, so it is not created, nor are its keys and buckets; "
-                    + "remove it from the file, or run `dstnode user create \(name) --reuse-name`")
+                    + "remove it from the file, or run `dstnode account create \(name) --reuse-name`"
+            )
         } else if let other = state.users.keys.first(where: { $0.lowercased() == lowercased }) {
             conflicts.append("user \(name) differs only in case from \(other); use that name")
         } else if let other = state.users.first(where: { $0.value.email == user.email }) {

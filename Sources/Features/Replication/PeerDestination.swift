@@ -205,7 +205,7 @@ struct PeerDestination: ReplicationDestination {
         if let fault = response.fault, fault.code == "InvalidBucketState" {
             throw .failed("the target responded with \(fault.summary)")
         }
-        try response.checked(needing: "the actions in docs/objects/replication.md")
+        try response.checked(needing: "the actions in \"Bucket replication\" in the manual")
         // A proxy's page with status 200 must not pass for an acknowledgement.
         guard response.headers.has(ReplicaProtocol.versionHeader) else {
             throw .failed(

@@ -20,7 +20,7 @@ package struct IAMRequest: Sendable {
             throw S3Error(
                 .invalidAction,
                 "The IAM action \(IAMSyntax.quoted(name)) is not supported. "
-                    + "docs/access/iam.md lists those that are.")
+                    + "\"IAM\" in the manual lists those that are.")
         }
         guard form.take("Version") == Self.version else {
             throw S3Error(.invalidAction, "Version must be \(Self.version).")

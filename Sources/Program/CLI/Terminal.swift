@@ -5,6 +5,13 @@ import Foundation
 enum Terminal {
     static var isOutputInteractive: Bool { isatty(STDOUT_FILENO) == 1 }
 
+    /// The width at which sentences are wrapped: the terminal's, within what is easy to read.
+    static var columns: Int {
+        var size = winsize()
+        let isKnown = ioctl(STDOUT_FILENO, UInt(TIOCGWINSZ), &size) == 0 && size.ws_col >= 40
+        return isKnown ? min(Int(size.ws_col), 100) : 80
+    }
+
     /// Standard output is a pipe whose reader has exited.
     static var isOutputClosed: Bool {
         var output = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)

@@ -4,8 +4,6 @@ import NodeSettings
 
 /// `NODE_TYPE=all`: its defaults, its stored secrets, and the settings of each of its roles.
 extension NodeConfiguration {
-    /// A node name has at most 64 characters, and `-coordinator` takes 12.
-    private static let sharedNameLengthMax: Int = 52
 
     /// An `all` node without seeds or discovery. Only it forms a cluster alone and generates
     /// secrets.
@@ -20,7 +18,7 @@ extension NodeConfiguration {
         precondition(isAllInOne)
         var own = self
         own.role = role
-        own.nodeName = "\(name(atMost: Self.sharedNameLengthMax))-\(role.rawValue)"
+        own.nodeName = "\(NodeName.shortened(nodeName))-\(role.rawValue)"
         own.dataPath = AllInOneLayout(path: dataPath).path(of: role)
         if role != .gateway {
             own.http.certificate = nil
@@ -29,14 +27,7 @@ extension NodeConfiguration {
         return own
     }
 
-    func name(atMost length: Int) -> String { Self.name(nodeName, atMost: length) }
-
-    /// A long name ends in its checksum, so that it stays unique.
-    static func name(_ nodeName: String, atMost length: Int) -> String {
-        guard nodeName.count > length else { return nodeName }
-        let checksum = Hex.encode(CRC32C.of(Array(nodeName.utf8)).bigEndianBytes)
-        return "\(nodeName.prefix(length - checksum.count - 1))-\(checksum)"
-    }
+    func name(atMost length: Int) -> String { NodeName.shortened(nodeName, atMost: length) }
 
     mutating func completeAllInOne(_ reader: inout SettingReader) {
         locateDrives(&reader)

@@ -8,7 +8,7 @@ package struct ClusterRoutes: Sendable {
         "POST /nodes/{node}/undrain", .drainNode, "Cancel a drain")
     package let remove = AdminRoute<NoBody, NoBody>(
         "POST /nodes/{node}/remove", .removeNode, "Remove a node permanently",
-        query: [.flag("chunks-only"), .flag("force")])
+        query: [.flag("all-roles"), .flag("chunks-only"), .flag("force")])
 }
 
 /// What `dstnode node list --json` prints.
@@ -229,6 +229,8 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var isStale: Bool?
     /// Derived from the rest; `nil` from release 0.1.0.
     package var health: HealthReport?
+    /// Derived from the rest; `nil` from releases up to 0.4.0.
+    package var summary: MachineSummary?
 
     package init(
         cluster: String, name: String, epoch: UInt64, replicationFactor: UInt32, nodes: [Node],

@@ -24,13 +24,15 @@ package struct DiskName: Sendable {
 }
 
 extension ClusterReport {
-    /// The nodes with this name or UUID, or the storage nodes that it selects as a ``DiskName``.
+    /// The nodes with this name or UUID, or the storage nodes of the machine or disk that it names.
     package func nodes(named name: String) -> [Node] {
         let disks = DiskName(name)
+        let machines = machineNames
         return nodes.filter {
             $0.label == name || $0.id == name
                 || $0.role == "storage"
-                    && disks.matches(machine: $0.machine ?? "", disk: $0.disk ?? "")
+                    && (disks.matches(machine: $0.machine ?? "", disk: $0.disk ?? "")
+                        || machines.belongs($0.member, to: name))
         }
     }
 }

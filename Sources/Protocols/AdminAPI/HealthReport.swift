@@ -75,14 +75,15 @@ package struct HealthReport: Codable, Sendable, Equatable {
                 // Its last heartbeat is outdated, such as the notice of its termination.
                 if hasDeparted { continue }
                 if node.concernsAnotherDisk(problem) {
-                    let remedy = "Mount or replace the disk: see docs/operate/nodes.md."
+                    let remedy =
+                        "Mount or replace the disk: see \"Machines and disks\" in the manual."
                     problems.append(Problem(text: problem, remedy: remedy, node: node.machine))
                     continue
                 }
                 add(
                     "\(node.label): \(problem)",
                     remedy: "Read the node's log, and look the message up in "
-                        + "docs/operate/troubleshooting.md.")
+                        + "\"Troubleshooting\" in the manual.")
             }
         }
         return problems
@@ -96,7 +97,7 @@ package struct HealthReport: Codable, Sendable, Equatable {
         if node.role == "storage", let machine = node.machine, let disk = node.disk {
             return "Check the process \(machine) and its disk \(disk). The disk's data is rebuilt "
                 + "after REPAIR_DELAY, or as soon as a blank disk is mounted there: see "
-                + "docs/operate/nodes.md."
+                + "\"Machines and disks\" in the manual."
         }
         let start = "Start it; if it is running, check its network and its log. "
         switch (node.role, node.membership) {

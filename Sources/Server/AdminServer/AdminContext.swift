@@ -143,6 +143,7 @@ extension AdminRouter {
                 in: follower.state, backup: report.backup)
             if !remedies.isEmpty { report.notes = (report.notes ?? []) + remedies }
             report.health = HealthReport(of: report)
+            report.summary = MachineSummary(of: report)
             return report
         }
     }

@@ -54,7 +54,7 @@ class Operations(ConsoleCase):
         expect(self.page.get_by_role("row", name=re.compile("^s1 Finished"))).to_be_visible()
 
     def test_retire_a_node(self):
-        card = self.show("Nodes")
+        card = self.show("Machines")
         row = card.get_by_role("row", name=re.compile("^s2 "))
         self.click("Drain s2")
         self.confirm("Drain")

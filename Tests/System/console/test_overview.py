@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 from all_in_one import AllInOneCluster
 from cluster import Cluster, wait_until
 from console_case import ASSETS, CONSOLE, ConsoleCase
+from terminal import on_terminal
 
 FIRST_LOAD_BYTES_MAX = 100_000
 
@@ -53,7 +54,7 @@ class Overview(ConsoleCase):
         expect(self.group("zone-2").get_by_role("listitem", name="s2")).to_contain_text("free of 4 GiB")
         expect(self.group("Coordinators")).to_contain_text("1 can fail")
         expect(self.group("Storage nodes")).to_contain_text("2 can fail")
-        expect(self.group("May fail")).to_contain_text("Catalogue included: 1 disk, 1 machine or 1 zone.")
+        expect(self.group("May fail")).to_contain_text("Metadata included: 1 disk, 1 machine or 1 zone.")
         expect(self.group("Erasure coding")).to_contain_text("off")
         expect(self.group("Last backup")).to_contain_text("Never")
 
@@ -83,9 +84,8 @@ class Overview(ConsoleCase):
 
         def agrees_with_the_command():
             shown = self.health.locator(".problem").all_inner_texts()
-            printed = self.cluster.dstnode("status")
-            lines = printed.stdout.replace("`", "")
-            return shown and printed.returncode == 2 and all(line in lines for line in shown)
+            code, text = on_terminal(self.cluster.client_environment(), "status")
+            return code == 2 and shown == re.findall(r"(?m)^  - (.*)", text) == ["s2 is down"]
 
         wait_until("the problems are those of dstnode status", agrees_with_the_command, seconds=120)
         self.assert_accessible()
@@ -111,13 +111,42 @@ class Overview(ConsoleCase):
             self.cluster.node(name).kill()
         self.sign_in()
         expect(self.health).to_contain_text("The cluster has no quorum", timeout=180_000)
-        expect(self.health.get_by_role("listitem").first).to_contain_text("coordinator")
+        expect(self.health.get_by_role("listitem").first).to_contain_text("c1 is down")
         expect(self.node("c1")).to_contain_text("down")
         expect(self.node("c3")).to_contain_text("up")
         expect(self.node("s1")).to_contain_text("unknown")
         expect(self.node("s1")).not_to_contain_text("free of")
         self.open("#/buckets")
         expect(self.page.get_by_role("alert")).to_contain_text("lost its quorum", timeout=180_000)
+
+
+class OverviewOfThreeMachines(ConsoleCase):
+    @classmethod
+    def make_cluster(cls):
+        return AllInOneCluster("console-three", count=3)
+
+    def test_a_dead_machine_is_one_problem(self):
+        self.sign_in()
+        main = self.page.get_by_role("main")
+        health = main.get_by_role("region", name="Health")
+        expect(health).to_contain_text("The cluster is healthy", timeout=180_000)
+        expect(main.get_by_role("listitem").filter(has_text="all roles")).to_contain_text(["n1", "n2", "n3"])
+        expect(main.get_by_role("group", name="Machines")).to_contain_text("1 can fail", timeout=180_000)
+        self.cluster.node("n3").kill()
+        expect(health.locator(".problem")).to_have_text(["n3 is down"], timeout=180_000)
+        expect(health).to_contain_text("Reads and writes work.")
+        expect(main.get_by_role("group", name="Space for objects")).not_to_contain_text(re.compile(r"\b0 B"))
+        expect(main.get_by_role("group", name="Repair")).to_contain_text("no other disk can take its copies")
+        self.assert_accessible()
+        self.assert_fits_phone()
+
+        self.open("#/operations")
+        expect(main.get_by_role("table", name="Machines", exact=True).locator("tbody tr")).to_have_count(3)
+        self.click("Remove n3")
+        dialog = self.page.get_by_role("dialog")
+        dialog.get_by_role("textbox").fill("n3")
+        dialog.get_by_role("button", name="Remove").click()
+        expect(dialog).to_contain_text("is still a replica node")
 
 
 class SingleMachineCase(ConsoleCase):
@@ -174,12 +203,12 @@ class OverviewWithDisks(ConsoleCase):
 
         self.sign_in()
         expect(group("Erasure coding")).to_contain_text("4+2", timeout=180_000)
-        expect(group("May fail")).to_contain_text("Chunks alone: 2 disks, 1 machine or 1 zone.", timeout=180_000)
-        expect(group("May fail")).to_contain_text("Catalogue included: no disk.")
-        expect(group("zone-2").locator("h4:has-text('Machine s2') + ul > li")).to_have_count(2)
+        expect(group("May fail")).to_contain_text("Object data alone: 2 disks, 1 machine or 1 zone.", timeout=180_000)
+        expect(group("May fail")).to_contain_text("Metadata included: no disk.")
+        expect(group("zone-2").get_by_role("listitem", name="s2:")).to_have_count(2)
         expect(group("Conversion")).to_contain_text("0 B left")
         self.cluster.node("s2").terminate()
         expect(group("Erasure coding")).to_contain_text("New 4+2 chunks are stored as copies")
-        expect(group("May fail")).to_contain_text("Chunks alone: no disk.")
+        expect(group("May fail")).to_contain_text("Object data alone: no disk.")
         self.assert_accessible()
         self.assert_fits_phone()

@@ -85,7 +85,7 @@ class SingleSignOn(FormCase):
         self.page.reload()
         self.expect_areas("Overview", "Buckets", "Access", "IAM", "Operations")
         self.open("#/operations")
-        expect(self.page.get_by_role("table", name="Nodes", exact=True)).to_be_visible()
+        expect(self.page.get_by_role("table", name="Machines", exact=True)).to_be_visible()
         expect(self.page.get_by_role("main").get_by_role("button")).to_have_count(0)
         self.open("#/buckets")
         self.press("Show them")

@@ -163,6 +163,15 @@ class Manual(unittest.TestCase):
                 self.assertTrue(quoted, "the page has no table of messages")
                 self.assertEqual([text for text in quoted if not is_quoted(text, messages)], [])
 
+    def test_messages_name_pages_by_title(self):
+        """the image has no manual, so a message cites a page's title and no path"""
+        sources = files("Sources/*.swift", ":!Sources/Simulation", ":!Sources/*.pb.swift")
+        text = "\n".join(text for path in sources for text in literals(read(path)))
+        self.assertEqual(re.findall(r"\bdocs/\S+\.md", text), [])
+        cited = set(re.findall(r'"([^"\n]+)" in the manual', text))
+        self.assertIn("Troubleshooting", cited)
+        self.assertEqual(cited - {read(page).splitlines()[0].removeprefix("# ") for page in files("docs/*.md")}, set())
+
     def test_mutations(self):
         """Tests/mutations.tsv describes exactly the mutations that exist"""
         source = read(ROOT / "Sources/Base/Core/Mutation.swift")

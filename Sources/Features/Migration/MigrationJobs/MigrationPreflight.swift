@@ -94,7 +94,7 @@ struct MigrationPreflight: Sendable {
         if request.owner != UserName.builtIn, state.users[request.owner] == nil {
             refusals.append(
                 "There is no account named \(request.owner.prefix(64).printable). Create it with "
-                    + "`dstnode user create`.")
+                    + "`dstnode account create`.")
         }
         // A running migration waits for the rest to end, and may need a new key meanwhile.
         guard !running.isActive else { return refusals }

@@ -91,7 +91,7 @@ extension EntitySpec {
         case .provider: try spec.readProvider(entry, url: text)
         default: break
         }
-        try entry.checked("see docs/deploy/provisioning.md") { try spec.checkAlone() }
+        try entry.checked("see \"Provisioning\" in the manual") { try spec.checkAlone() }
         return spec
     }
 

@@ -78,7 +78,7 @@ extension AccessStore {
         if result.failure == .tooMany {
             throw S3Error(
                 .limitExceeded,
-                "There would be too many \(result.detail) (see docs/limits.md). Delete unused "
+                "There would be too many \(result.detail) (see \"Limits\" in the manual). Delete unused "
                     + "policies and versions.")
         }
         let isConflict = result.failure == .preconditionFailed

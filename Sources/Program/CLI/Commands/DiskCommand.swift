@@ -12,8 +12,21 @@ struct DiskCommand: AsyncParsableCommand {
             working one: drain it, remove it, unmount it.
             """,
         subcommands: [
-            List.self, DrainCommand.self, NodeCommand.Undrain.self, NodeCommand.Remove.self,
+            List.self, DrainCommand.self, NodeCommand.Undrain.self, Remove.self,
         ])
+
+    struct Remove: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "remove", abstract: "Remove a disk permanently.",
+            discussion: """
+                Refused while the disk holds copies: drain it first. A drained disk of DATA_PATHS \
+                is removed while its machine runs. It can rejoin only once it is blank.
+                """)
+
+        @OptionGroup var removal: NodeCommand.Removal
+
+        func run() async throws { try await removal.run(withAllRoles: false) }
+    }
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -34,7 +47,7 @@ struct DiskCommand: AsyncParsableCommand {
                 throw CommandFailure("no machine or disk is named '\(name.printable)'")
             }
             if options.json { return try Terminal.printJSON(NodeList(nodes: disks)) }
-            Terminal.print(Self.table(of: disks))
+            Terminal.print(Self.table(of: disks, in: report))
             for disk in disks where disk.state == "up" {
                 for problem in disk.problems {
                     let subject = disk.concernsAnotherDisk(problem) ? "" : "\(disk.label): "
@@ -48,7 +61,10 @@ struct DiskCommand: AsyncParsableCommand {
             return "\(machine):\(disk)"
         }
 
-        private static func table(of disks: [ClusterReport.Node]) -> String {
+        private static func table(of disks: [ClusterReport.Node], in report: ClusterReport)
+            -> String
+        {
+            let machines = report.machineNames
             var table = TextTable([
                 "DISK", "ZONE", "STATE", "PARTITIONS", "USED", "FREE", "CAPACITY", "NODE",
             ])
@@ -56,8 +72,11 @@ struct DiskCommand: AsyncParsableCommand {
                 let usage = [disk.usedBytes, disk.freeBytes].map {
                     disk.state == "up" ? ByteSize.format(Int(clamping: $0)) : "-"
                 }
+                // The only disk of a machine has the machine's name. Scripts get that of its node.
+                let isMachine = disk.disk == nil && Terminal.isOutputInteractive
                 let start = [
-                    name(of: disk), disk.zone, NodeTable.state(of: disk), "\(disk.partitions)",
+                    isMachine ? machines.machine(of: disk.member) : name(of: disk), disk.zone,
+                    NodeTable.state(of: disk), "\(disk.partitions)",
                 ]
                 table.append(
                     start + usage + [

@@ -21,3 +21,8 @@ struct DurationOption: ExpressibleByArgument, ExpressibleByStringLiteral, Custom
         return duration
     }
 }
+
+extension DurationOption {
+    /// `--timeout` is what the commands with a `--wait` switch call it.
+    static var waitNames: NameSpecification { [.long, .customLong("timeout")] }
+}

@@ -5,16 +5,19 @@ import Core
 /// `dstnode node`: lists, drains and removes nodes, through the admin API of a gateway.
 struct NodeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "node", abstract: "List, drain and remove nodes.",
+        commandName: "node", abstract: "List, drain and remove machines.",
         discussion: """
-            To decommission a storage node: drain it, wait until it is empty, stop it, remove it. \
-            Nodes are named by NODE_ID or UUID; see `dstnode node list`.
+            To retire a machine: drain it, wait until it is empty, stop it, remove it. A machine \
+            is named by its NODE_ID. Each of its roles and disks is a node, with a name and a UUID \
+            that `dstnode node list --verbose` shows.
             """,
         subcommands: [List.self, DrainCommand.self, Undrain.self, Remove.self])
 
     static var nameHelp: ArgumentHelp {
-        "NODE_ID or UUID. With DATA_PATHS, NODE_ID:/PATH is one disk and NODE_ID is all its disks."
+        "A machine's NODE_ID, NODE_ID:/PATH for one of its disks, or a node's name or UUID."
     }
+
+    static var verboseHelp: ArgumentHelp { "Show every node and its id, as in a pipe." }
 
     static var chunksOnlyHelp: ArgumentHelp {
         "Go on even if the disk keeps a catalogue replica and secrets. It must then stay mounted."
@@ -23,9 +26,10 @@ struct NodeCommand: AsyncParsableCommand {
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "List the nodes with their state, usage and version.",
+            abstract: "List the machines with their state, usage and version.",
             discussion: "Exits with code 0 even if nodes are down; `dstnode status` checks health.")
 
+        @Flag(name: .shortAndLong, help: NodeCommand.verboseHelp) var verbose = false
         @OptionGroup var options: ReportOptions
 
         func run() async throws {
@@ -35,14 +39,17 @@ struct NodeCommand: AsyncParsableCommand {
             if options.json {
                 return try Terminal.printJSON(NodeList(nodes: NodeTable.sorted(nodes)))
             }
-            Terminal.print(NodeTable.text(of: nodes, withVersions: true))
+            Terminal.print(
+                Terminal.isOutputInteractive && !verbose
+                    ? MachineTable.text(of: report, withVersions: true)
+                    : NodeTable.text(of: nodes, withVersions: true))
         }
     }
 
     struct Undrain: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "undrain",
-            abstract: "Cancel a drain: the node accepts new chunks again.")
+            abstract: "Cancel a drain: the machine or disk accepts new chunks again.")
 
         @Argument(help: NodeCommand.nameHelp) var name: String
         @OptionGroup var options: ClientOptions
@@ -55,13 +62,33 @@ struct NodeCommand: AsyncParsableCommand {
     struct Remove: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "remove",
-            abstract: "Remove a node permanently and reject its certificate.",
+            abstract: "Remove a machine permanently, with all its roles and disks.",
             discussion: """
-                Its machine can rejoin only with an empty data directory, as a new node. \
-                Refused while the node is running or holds copies. A drained disk of DATA_PATHS \
-                is removed while its process runs.
+                It can rejoin only with an empty data directory, as a new machine. Refused while \
+                it is running or holds copies. Of a running machine with DATA_PATHS, this removes \
+                only the drained disks: stop it, and repeat the command to remove the rest.
                 """)
 
+        @OptionGroup var removal: Removal
+
+        func run() async throws {
+            try await removal.run(withAllRoles: true)
+            do {
+                let report = try await removal.options.client().call(adminAPI.cluster.status)
+                if MachineSummary(of: report).machines.contains(where: { $0.name == removal.name })
+                {
+                    Terminal.printError(
+                        "warning: \(removal.name.printable) is still a member: stop it, and run "
+                            + "this command again")
+                }
+            } catch {
+                Terminal.printError("warning: cannot check what is left of the machine: \(error)")
+            }
+        }
+    }
+
+    /// What `node remove` and `disk remove` share.
+    struct Removal: ParsableArguments {
         @Argument(help: NodeCommand.nameHelp) var name: String
         @Flag(
             help:
@@ -70,10 +97,10 @@ struct NodeCommand: AsyncParsableCommand {
         @Flag(help: NodeCommand.chunksOnlyHelp) var chunksOnly = false
         @OptionGroup var options: ClientOptions
 
-        func run() async throws {
+        func run(withAllRoles: Bool) async throws {
             try await options.client().call(
-                adminAPI.cluster.remove[name].with("chunks-only", if: chunksOnly).with(
-                    "force", if: force))
+                adminAPI.cluster.remove[name].with("all-roles", if: withAllRoles)
+                    .with("chunks-only", if: chunksOnly).with("force", if: force))
         }
     }
 }
@@ -82,7 +109,7 @@ struct NodeCommand: AsyncParsableCommand {
 struct DrainCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "drain",
-        abstract: "Move all data off a storage node.",
+        abstract: "Move all data off a machine or a disk.",
         discussion: """
             The node accepts no new chunks, and its partitions move to other nodes. Exits with \
             code 0 once the node is empty and can be stopped and removed. Exits with code 2 if \
@@ -91,7 +118,7 @@ struct DrainCommand: AsyncParsableCommand {
             """)
 
     @Argument(help: NodeCommand.nameHelp) var name: String
-    @Option(help: "How long to wait; 0s only starts the drain.")
+    @Option(name: DurationOption.waitNames, help: "How long to wait; 0s only starts the drain.")
     var wait: DurationOption = "1h"
     @Flag(help: NodeCommand.chunksOnlyHelp) var chunksOnly = false
     @OptionGroup var options: ClientOptions

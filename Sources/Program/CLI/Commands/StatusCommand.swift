@@ -7,7 +7,7 @@ import NodeAssembly
 struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Show the nodes, usage, fault tolerance and problems of the cluster.",
+        abstract: "Show the machines, usage, fault tolerance and problems of the cluster.",
         discussion:
             """
             Exits with code 0 if the cluster is healthy, 2 if it has problems, and 1 if the \
@@ -15,16 +15,15 @@ struct StatusCommand: AsyncParsableCommand {
             """
     )
 
+    @Flag(name: .shortAndLong, help: NodeCommand.verboseHelp) var verbose = false
     @OptionGroup var options: ReportOptions
 
     func run() async throws {
         let report = try await options.client().call(adminAPI.cluster.status)
         if options.json {
             try Terminal.printJSON(report)
-        } else if Terminal.isOutputInteractive {
-            // Scripts get a terminal from `docker exec -t`, so the report ends as in a pipe.
-            Terminal.print(StatusSummary(of: report).text + "\n")
-            Terminal.print(StatusText.text(of: report, withRemedies: false))
+        } else if Terminal.isOutputInteractive, !verbose {
+            Terminal.print(StatusSummary(of: report, columns: Terminal.columns).text)
         } else {
             Terminal.print(StatusText.text(of: report))
         }
@@ -34,7 +33,7 @@ struct StatusCommand: AsyncParsableCommand {
 
 /// Formats a cluster report for the terminal.
 enum StatusText {
-    static func text(of report: ClusterReport, withRemedies: Bool = true) -> String {
+    static func text(of report: ClusterReport) -> String {
         let labels = Dictionary(
             report.nodes.map { ($0.id, $0.label) }, uniquingKeysWith: { first, _ in first })
         var ranges = TextTable(["RANGE", "LEADER", "TERM", "COMMITTED", "VOTERS", "LEARNERS"])
@@ -56,7 +55,7 @@ enum StatusText {
             report.nodes.isEmpty ? "" : NodeTable.text(of: report.nodes, withVersions: false),
             report.ranges.isEmpty ? "" : ranges.text,
             (totals(of: report) + notes(on: report)).joined(separator: "\n"),
-            withRemedies ? remedies(of: report) : "",
+            remedies(of: report),
             "partitions: \(partitions(of: report))\n\(summary)",
         ]
         return sections.filter { !$0.isEmpty }.joined(separator: "\n\n")
@@ -68,7 +67,7 @@ enum StatusText {
     }
 
     /// For the problems whose own lines have none. Nodes with the same remedy share a line.
-    static func remedies(for problems: [HealthReport.Problem]) -> [String] {
+    private static func remedies(for problems: [HealthReport.Problem]) -> [String] {
         Dictionary(grouping: problems, by: \.remedy).compactMap { remedy, problems -> String? in
             let nodes = Set(problems.map { $0.node ?? "the cluster" }).sorted()
             return remedy.map { "\(nodes.joined(separator: ", ").printable): \($0)" }
@@ -84,7 +83,7 @@ enum StatusText {
     }
 
     /// Scripts look for its first three words.
-    private static func verdict(withoutProblems report: ClusterReport) -> String {
+    static func verdict(withoutProblems report: ClusterReport) -> String {
         let missing = report.partitions.missingCopies ?? 0
         if missing == 0 { return "all is well" }
         return "all is well so far: stop no storage node until the queued repairs are done"
@@ -151,7 +150,7 @@ enum StatusText {
     }
 
     /// Conditions that are worth showing, but leave the cluster healthy.
-    private static func notes(on report: ClusterReport) -> [String] {
+    static func notes(on report: ClusterReport) -> [String] {
         var notes: [String] = []
         if let upgrade = report.upgrade, upgrade.isPending {
             notes.append(UpgradeText.pending(upgrade))

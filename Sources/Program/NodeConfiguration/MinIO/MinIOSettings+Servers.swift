@@ -70,7 +70,7 @@ extension MinIOSettings {
     /// Host names of containers change, and several servers may share one.
     private static func nodeName(_ address: HostPort) -> String {
         let port = address.port == HostPort.defaultPort ? "" : "-\(address.port)"
-        return NodeConfiguration.name(address.host.replacing(":", with: "-") + port, atMost: 43)
+        return NodeName.shortened(address.host.replacing(":", with: "-") + port, atMost: 43)
     }
 
     mutating func translateRedundancy() {

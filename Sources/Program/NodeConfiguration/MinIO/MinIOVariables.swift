@@ -6,7 +6,7 @@ enum MinIOVariables {
         "objects are always encrypted: set MINIO_KMS_SECRET_KEY or ENCRYPTION_KEY to keep the key "
         + "off the data volume; SSE-KMS needs KMS_VAULT_URL"
     private static let signIn = "register an OIDC provider with `dstnode iam provider create`"
-    private static let access = "use `dstnode user` and policies"
+    private static let access = "use `dstnode account` and policies"
 
     /// By the start of the name after the prefix: what is asked for, and the alternative.
     private static func protections(
@@ -105,6 +105,6 @@ enum MinIOVariables {
         if name.hasPrefix("MINIO_STORAGE_CLASS_") {
             return "ERASURE_CODING and REPLICATION_FACTOR apply to every storage class"
         }
-        return "docs/minio/differences.md lists the variables that are read"
+        return "\"Differences from MinIO\" in the manual lists the variables that are read"
     }
 }

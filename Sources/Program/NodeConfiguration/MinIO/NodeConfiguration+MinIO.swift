@@ -16,7 +16,7 @@ extension NodeConfiguration {
                     + "in place by several nodes; nothing was changed",
                 "give one node all the drives as directories, or keep MinIO running, start "
                     + "dstorage on empty volumes, and copy the objects with "
-                    + "`dstnode migrate start`: see docs/minio/migrate.md")
+                    + "`dstnode migrate start`: see \"Migrate over the network\" in the manual")
         }
         if let drive = contents.conflictingDrive {
             reader.refuse(
@@ -98,7 +98,7 @@ extension NodeConfiguration {
             reader.refuse(
                 .node.erasureCoding,
                 "no profile provides \(request) on these drives (\(drives.reduce(0, +)))",
-                "remove the variable, or choose a profile from docs/operate/erasure-coding.md")
+                "remove the variable, or choose a profile from \"Erasure coding\" in the manual")
         }
     }
 

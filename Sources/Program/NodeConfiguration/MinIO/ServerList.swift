@@ -57,7 +57,7 @@ struct ServerList: Sendable, Equatable {
         guard servers.count < Self.serversMax else {
             throw Defect(
                 text: "names more than \(Self.serversMax) servers",
-                advice: "add the others as storage nodes, as in docs/operate/grow.md")
+                advice: "add the others as storage nodes, as in \"Grow a cluster\" in the manual")
         }
         servers.append(Server(address: address, drives: [drive]))
     }

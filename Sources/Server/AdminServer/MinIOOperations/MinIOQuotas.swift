@@ -49,7 +49,7 @@ struct MinIOQuotas: AdminHandlers {
         else {
             throw MinIOUnsupported.error(
                 "A quota other than a hard limit of bytes",
-                "`dstnode user limit` limits an account's requests and bandwidth.")
+                "`dstnode account limit` limits an account's requests and bandwidth.")
         }
         return [request.size, request.quota].compactMap { $0 }.first { $0 > 0 }.map(UInt64.init)
     }

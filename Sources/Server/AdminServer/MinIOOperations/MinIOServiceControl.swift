@@ -15,7 +15,7 @@ struct MinIOServiceControl: AdminHandlers {
                 throw MinIOUnsupported.error(
                     "A service action other than restart",
                     "Stop a node with SIGTERM, and an account's requests with "
-                        + "`dstnode user disable`.")
+                        + "`dstnode account disable`.")
             }
             if let path = try await files.firstChanged() {
                 throw MinIOUnsupported.error(

@@ -97,7 +97,7 @@ struct AdminIAMImport: AdminHandlers {
         guard let account = context.access.account(nameOrID: name) else {
             throw S3Error(
                 .invalidRequest,
-                "There is no account \(IAMSyntax.quoted(name)). Create it with `dstnode user create`."
+                "There is no account \(IAMSyntax.quoted(name)). Create it with `dstnode account create`."
             )
         }
         let cluster = context.follower.state

@@ -33,13 +33,20 @@ private struct MembershipChange {
     func change(_ name: String, to membership: ProtoMembership, _ request: AdminRequest)
         async throws
     {
-        let nodes = cluster.nodes(named: name, withLostDisks: membership == .left)
-        guard !nodes.isEmpty else { throw Self.refused("No node has the name or id '\(name)'.") }
+        var nodes = cluster.nodes(named: name, withLostDisks: membership == .left)
+        if membership == .left, request.has(flag: "all-roles") {
+            nodes += try otherRoles(of: name, besides: nodes)
+        }
+        guard !nodes.isEmpty else {
+            if membership == .left, wasRemovedWithMachine(name) { return }
+            throw Self.refused("No node has the name or id '\(name)'." + suggestion(for: name))
+        }
         let catalogue = CatalogueDisks(
             cluster: cluster, leaving: request.has(flag: "chunks-only") ? [] : nodes)
         switch membership {
         case .draining:
-            try checkDrain(nodes, name: nodes.count == 1 ? nodes[0].name : name)
+            try checkDrain(
+                nodes, name: nodes.count == 1 && "\(nodes[0].id)" == name ? nodes[0].name : name)
             if let refusal = catalogue.refusal { throw Self.refused(refusal) }
         case .member:
             if let lost = nodes.first(where: { $0.membership == .lost }) {
@@ -54,6 +61,43 @@ private struct MembershipChange {
             }
         }
         for node in nodes { try await set(node, membership) }
+    }
+
+    /// The coordinators and the gateway that are removed together with a machine's disks.
+    private func otherRoles(of name: String, besides disks: [ClusterState.Node]) throws
+        -> [ClusterState.Node]
+    {
+        // A node's own name takes precedence over that of a machine.
+        guard !disks.contains(where: { $0.name == name }) else { return [] }
+        let roles: [ClusterState.Node] = cluster.nodes(ofMachine: name)
+            .filter { $0.role != .storage }.sorted { $0.role.rawValue < $1.role.rawValue }
+        // The drained disks of DATA_PATHS are removed while their process goes on.
+        let isRunning: Bool = roles.contains { cluster.liveness[$0.id]?.state == .up }
+        if roles.isEmpty || isRunning && disks.contains(where: { !$0.disk.isEmpty }) { return [] }
+        let hasOtherCoordinator: Bool = cluster.nodes(of: .coordinator).contains { other in
+            other.isMember && !roles.contains { $0.id == other.id }
+        }
+        guard hasOtherCoordinator else {
+            throw Self.refused("\(name) is the only machine that holds the metadata.")
+        }
+        return roles
+    }
+
+    /// Scripts remove a machine's disks by its name, and then its other roles by theirs.
+    private func wasRemovedWithMachine(_ name: String) -> Bool {
+        cluster.nodes.values.contains {
+            $0.name == name && $0.role != .storage && !$0.machine.isEmpty
+        }
+    }
+
+    private func suggestion(for name: String) -> String {
+        let names: MachineNames = cluster.machineNames
+        let machines: Set<String> = Set(
+            cluster.nodes.values.filter { $0.membership != .left }
+                .map { names.machine(of: $0.member) })
+        guard !machines.contains(name) else { return " That machine has no disks." }
+        let nearest: String? = Suggestion.nearest(to: name, among: machines.sorted())
+        return nearest.map { " Did you mean \($0)?" } ?? " See `dstnode node list`."
     }
 
     private func checkDrain(_ nodes: [ClusterState.Node], name: String) throws {

@@ -29,7 +29,7 @@ enum CatalogueSizeWarnings {
         guard objects >= supported / 5 * 4 else { return nil }
         return
             "\(range) has \(objects) objects, \(objects > supported ? "above" : "near") the supported "
-            + "\(supported): put new objects into other buckets, or delete some. See docs/limits.md"
+            + "\(supported): put new objects into other buckets, or delete some. See \"Limits\" in the manual"
     }
 
     static func note(on disk: ProtoCatalogueDisk) -> String? {

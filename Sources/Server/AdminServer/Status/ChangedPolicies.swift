@@ -54,7 +54,8 @@ final class ChangedPolicies: Sendable {
                 "an earlier release enforced only part of these policies from MinIO, so their "
                     + "meaning has changed: \(names.joined(separator: ", ")). Review each, and "
                     + "write it again with `mc admin policy create` or `mc admin accesskey edit`. "
-                    + "If it stays listed, reword its Deny: see docs/minio/admin-api.md")
+                    + "If it stays listed, reword its Deny: see \"MinIO's admin API\" in the manual"
+            )
         }
         if unchecked > 0, ContinuousClock.now > deadline {
             notes.append(

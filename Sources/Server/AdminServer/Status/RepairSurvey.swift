@@ -123,8 +123,16 @@ struct RepairSurvey {
 
     private func moveBlockers(_ moves: ProtoMoveStatus) -> [String] {
         let delay = DurationText.format(.milliseconds(state.repairDelayMilliseconds))
+        let remaining: Int = state.nodes(of: .storage).count { node in
+            node.isMember && !moves.down.contains { $0.node == node.id.data }
+        }
         var blockers = moves.down.map { down in
-            "waiting for REPAIR_DELAY (\(delay)): \(names([down.node])) is down, and its copies "
+            guard remaining >= state.targetReplicationFactor else {
+                return "\(names([down.node])) is down, and no other disk can take its copies: "
+                    + "start it, or add a storage node"
+            }
+            return
+                "waiting for REPAIR_DELAY (\(delay)): \(names([down.node])) is down, and its copies "
                 + "are rebuilt in about \(down.lostInMs / 1000 + 1) s unless it returns"
         }
         if moves.noDestination > 0 {

@@ -123,7 +123,7 @@ struct ReplicationSurvey {
         let chunk = state.codedPartitions.isEmpty ? "chunk" : "chunk that is not erasure-coded"
         let fact = "no redundancy: each \(chunk) has one copy, so losing "
         guard members.count > 1 else {
-            return fact + "the disk loses data. To add nodes, see docs/operate/grow.md"
+            return fact + "the disk loses data. To add nodes, see \"Grow a cluster\" in the manual"
         }
         return fact + "any of the \(members.count) storage nodes loses data. Run `dstnode settings "
             + "set REPLICATION_FACTOR \(min(3, members.count))`"
@@ -158,7 +158,7 @@ struct ReplicationSurvey {
         let disk = only.disk.isEmpty ? "the disk of DATA_PATH" : "disk \(only.disk)"
         return "the only copy of the catalogue is on \(disk) of \(only.machine): if that "
             + "disk fails, no object can be read until a backup is restored. Keep backups on "
-            + "another disk or machine, or use three disks: see docs/recover/backup.md"
+            + "another disk or machine, or use three disks: see \"Backup\" in the manual"
     }
 
     private func change(_ report: ClusterReport) -> ReplicationChange? {

@@ -52,15 +52,20 @@ enum SpaceReport {
     }
 
     private static func usableBytes(of state: ClusterState, mix: SizeMix) -> UInt64 {
-        let space = UsableSpace(
-            state.nodes(of: .storage).filter(\.isMember).compactMap { node in
-                guard let disk = state.liveness[node.id], disk.state == .up else { return nil }
-                return LayoutNode(
-                    id: node.id, zone: node.zone, machine: node.machine,
-                    capacityBytes: writableBytes(free: disk.freeBytes))
-            })
+        let disks: [LayoutNode] = state.nodes(of: .storage).filter(\.isMember).compactMap { node in
+            guard let disk = state.liveness[node.id], disk.state == .up else { return nil }
+            return LayoutNode(
+                id: node.id, zone: node.zone, machine: node.machine,
+                capacityBytes: writableBytes(free: disk.freeBytes))
+        }
+        let space = UsableSpace(disks)
+        // Writes go on with fewer disks than copies, as long as those are a write quorum.
+        let isWritable: Bool =
+            disks.count >= Redundancy.writeQuorum(of: state.replicationFactor)
+            && !state.partitions.allSatisfy(\.nodes.isEmpty)
+        let copies: Int = min(state.targetReplicationFactor, isWritable ? disks.count : .max)
         return mix.usableBytes(
-            asCopies: space.bytes(copies: state.targetReplicationFactor),
+            asCopies: space.bytes(copies: copies),
             asFragments: state.erasureProfile.map(space.bytes(of:)) ?? 0)
     }
 

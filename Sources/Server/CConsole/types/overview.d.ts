@@ -35,9 +35,9 @@ type Rates = Record<string, number | undefined>
 interface Status {
 	name: string
 	replicationFactor: number
-	health: {isHealthy: boolean; problems: {text: string; remedy?: string}[]}
+	health: {isHealthy: boolean; problems: StatusProblem[]}
+	summary?: {machines: Machine[]; problems: StatusProblem[]; service?: string}
 	nodes: ClusterNode[]
-	ranges: {name: string; leader?: string}[]
 	usage?: {objects: number; bytes: number}
 	space?: {usedBytes: number; freeBytes: number; usableBytes: number}
 	failuresTolerated?: {coordinators?: number; storageNodes?: number}
@@ -56,6 +56,21 @@ interface Status {
 	targets?: DeliveryTarget[]
 	isStale?: boolean
 }
+
+type StatusProblem = {text: string; remedy?: string}
+
+interface Machine {
+	name: string
+	zone: string
+	address: string
+	state: string
+	membership: string
+	roles: string[]
+	nodes: string[]
+}
+
+/** A machine in the shape of a node, with the entries of its DATA_PATHS. */
+type MachineView = {row: ClusterNode; disks: ClusterNode[]}
 
 interface FailureDomains {
 	disks: number

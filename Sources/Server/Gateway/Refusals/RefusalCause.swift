@@ -65,7 +65,7 @@ enum RefusalCause: Hashable, Sendable {
         case .migrationSource:
             "See `dstnode migrate status`, and check the network from this gateway to the source"
         case .bucketLimit: "Delete unused buckets"
-        case .accountLimit: "See or raise it with `dstnode user limit`"
+        case .accountLimit: "See or raise it with `dstnode account limit`"
         case .quota:
             "Raise it with `dstnode bucket quota`, or delete objects, versions and uploads"
         case .peers:

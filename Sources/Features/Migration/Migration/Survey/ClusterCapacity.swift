@@ -35,7 +35,7 @@ package struct ClusterCapacity {
         space.accountQuota = quota
         if demand.bytes > left {
             space.shortages.append(
-                "The account's quota is too low: \(quota.text). Raise it with `dstnode user limit`."
+                "The account's quota is too low: \(quota.text). Raise it with `dstnode account limit`."
             )
         }
         return space

@@ -14,7 +14,7 @@ package struct TakeoverRefusal: Error, CustomStringConvertible {
 
     private static let remedy =
         "migrate over the network: keep MinIO running, start dstorage on a new, empty volume, and "
-        + "run `dstnode migrate start`. See docs/minio/migrate.md"
+        + "run `dstnode migrate start`. See \"Migrate over the network\" in the manual"
 
     package init(_ cause: String) {
         description =

@@ -1,4 +1,4 @@
-// Draining and removing nodes.
+// Draining and removing machines and disks.
 
 import {
 	admin,
@@ -16,49 +16,60 @@ import {
 	toast,
 	userText
 } from '../../lib/index.js'
-import {diskName, disksOfSingleMachine} from '../overview/machine.js'
+import {diskName, disksOfSingleMachine, machinesOf, storesData} from '../overview/machine.js'
 import {STATE_TONES} from '../overview/nodes.js'
 import {live} from './live.js'
 
 /** @type {(signal: AbortSignal) => HTMLElement} */
 export function nodesCard(signal) {
-	const [title, subtitle] = [h('span', null, 'Nodes'), h('span')]
+	const [title, subtitle] = [h('span', null, 'Machines'), h('span')]
 	const {element, refresh} = live(signal, '/status', view)
 
 	/** @type {(status: Status) => Child} */
 	function view(status) {
 		const nodes = status.nodes.filter(node => node.membership !== 'left')
 		const isSingle = disksOfSingleMachine(status) !== undefined
-		title.textContent = isSingle ? 'Disks' : 'Nodes'
+		title.textContent = isSingle ? 'Disks' : 'Machines'
 		subtitle.textContent = isSingle
 			? 'To retire a disk, drain it onto the others first.'
-			: 'To retire a node: drain it if it stores data, stop its process, then remove it.'
+			: 'To retire a machine: drain it if it stores data, stop its process, then remove it.'
 		if (isSingle && status.isStale)
 			return notice('danger', 'Disks cannot be changed now', 'The overview says why.')
 		if (isSingle) return disksTable(nodes, refresh)
 		if (status.isStale) {
-			const text = 'Nodes cannot be changed without a quorum. The overview says how to restore it.'
+			const text = 'Machines cannot be changed without a quorum. The overview says how to restore it.'
 			return notice('danger', 'The cluster has no leader', text)
 		}
 		return table({
-			caption: 'Nodes',
-			rows: nodes,
+			caption: 'Machines',
+			rows: machineRows(status),
 			columns: [
-				['Node', node => strong(userText(node.label))],
+				['Machine or disk', node => strong(userText(node.label))],
 				['Role', node => node.role, 'secondary'],
 				['Zone', node => userText(node.zone), 'secondary'],
 				['State', state],
-				[
-					'Partitions',
-					node => (node.role === 'storage' ? count(node.partitions) : '—'),
-					'numeric secondary'
-				],
 				['', node => actions(node, refresh)]
 			]
 		})
 	}
 
 	return card({title, subtitle}, element)
+}
+
+/**
+ * Each machine with its disks, and then the nodes that were replaced, so that they can be removed.
+ * @type {(status: Status) => ClusterNode[]}
+ */
+function machineRows(status) {
+	const current = status.summary?.machines.flatMap(machine => machine.nodes)
+	const replaced = status.nodes.filter(
+		node => node.membership !== 'left' && current?.includes(node.id) === false
+	)
+	const rows = machinesOf(status).flatMap(({row, disks}) => [
+		row,
+		...disks.map(disk => ({...disk, label: `${row.label}:${disk.disk}`}))
+	])
+	return [...rows, ...replaced]
 }
 
 /**
@@ -102,19 +113,20 @@ function actions(node, refresh) {
 		})
 	return div(
 		'actions',
-		node.role === 'storage' && node.membership === 'member' && action('Drain', drain),
+		storesData(node) && node.membership === 'member' && action('Drain', drain),
 		node.membership === 'draining' && action('Undrain', undrain),
 		(node.state === 'down' || node.state === 'stopped') && action('Remove', remove)
 	)
 }
 
 /**
- * @param {ClusterNode} node By its id: a name may have passed to a replacement.
+ * @param {ClusterNode} node
  * @param {string} action
  * @param {string} outcome
+ * @param {Record<string, string>} [query]
  */
-async function change(node, action, outcome) {
-	await admin('POST', `/nodes/${node.id}/${action}`)
+async function change(node, action, outcome, query) {
+	await admin('POST', `/nodes/${encodeURIComponent(node.id)}/${action}`, {query})
 	toast(`${node.label} ${outcome}`)
 }
 
@@ -122,7 +134,7 @@ async function change(node, action, outcome) {
 function drain(node) {
 	return confirmAction({
 		title: `Drain ${node.label}`,
-		text: 'Its copies move to the other storage nodes. Keep it running until it is drained. You can undrain it at any time.',
+		text: 'Its copies move to the other disks. Keep it running until it is drained. You can undrain it at any time.',
 		submit: 'Drain',
 		danger: false,
 		action: () => change(node, 'drain', 'is draining.')
@@ -131,16 +143,16 @@ function drain(node) {
 
 /** @param {ClusterNode} node */
 function undrain(node) {
-	return change(node, 'undrain', 'takes its share of the partitions again.')
+	return change(node, 'undrain', 'takes its share of the data again.')
 }
 
 /** @param {ClusterNode} node */
 function remove(node) {
 	return confirmAction({
 		title: `Remove ${node.label}`,
-		text: 'This is permanent: the node cannot rejoin with its present data directory. The cluster refuses if it still needs the node.',
+		text: 'This is permanent: it cannot rejoin with its present data. The cluster refuses if it still needs that data.',
 		submit: 'Remove',
 		typed: node.label,
-		action: () => change(node, 'remove', 'was removed.')
+		action: () => change(node, 'remove', 'was removed.', {'all-roles': 'true'})
 	})
 }

@@ -13,20 +13,20 @@ import {
 	TONE_ICONS,
 	withCommands
 } from '../../lib/index.js'
-import {disksOfSingleMachine} from './machine.js'
+import {disksOfSingleMachine, machinesOf} from './machine.js'
 
 /** @typedef {Record<'healthy' | 'unavailable' | 'unreadable', [title: string, text: string]>} Verdicts */
 
 /** @type {Verdicts} */
 const CLUSTER = {
-	healthy: ['The cluster is healthy', 'Every range has a leader, and every partition is complete.'],
+	healthy: ['The cluster is healthy', 'No problem is reported.'],
 	unavailable: [
 		'The cluster has no quorum',
-		'Requests fail until this gateway reaches a majority of the coordinators.'
+		'Requests fail until most of the machines with the metadata are up.'
 	],
 	unreadable: [
 		'Some objects cannot be read',
-		'Too many storage nodes are down. Start them again, with their disks.'
+		'Too many machines or disks are down. Bring them back, with their data.'
 	]
 }
 
@@ -44,14 +44,17 @@ function verdict(status) {
 	if (health.isHealthy) return ['ok', ...verdicts.healthy]
 	if (isStale || (spare?.coordinators ?? 0) < 0) return ['danger', ...verdicts.unavailable]
 	if ((spare?.storageNodes ?? 0) < 0) return ['danger', ...verdicts.unreadable]
-	const title = `${plural(health.problems.length, 'problem needs', 'problems need')} attention`
-	return ['warn', title, '']
+	const title = `${plural(problemsOf(status).length, 'problem needs', 'problems need')} attention`
+	return ['warn', title, status.summary?.service ?? '']
 }
+
+/** @param {Status} status */
+const problemsOf = ({summary, health}) => (summary ?? health).problems
 
 /** @type {(status: Status) => HTMLElement} */
 export function healthPanel(status) {
 	const [tone, title, text] = verdict(status)
-	const problems = status.health.problems.map(problem =>
+	const problems = problemsOf(status).map(problem =>
 		h(
 			'li',
 			null,
@@ -86,7 +89,7 @@ function diskTolerance({mayFail}) {
 	if (spare === undefined || spare < 0) return tolerance(label, spare, '')
 	if (spare > 0) return stat(label, `${plural(spare, 'disk')} can fail`, 'but not the machine')
 	const hasCopies = (mayFail?.chunks.disks ?? 0) > 0
-	const risk = hasCopies ? 'The catalogue has no spare copy' : 'A failed disk loses data'
+	const risk = hasCopies ? 'The metadata has no spare copy' : 'A failed disk loses data'
 	return stat(label, 'No redundancy', risk, 'warn')
 }
 
@@ -116,14 +119,21 @@ function undoHistory({bytes: size, versions, completeSinceMilliseconds: since, i
 }
 
 /** @type {(status: Status) => Child[]} */
+function tolerances(status) {
+	const {failuresTolerated, mayFail} = status
+	if (disksOfSingleMachine(status)) return [diskTolerance(status)]
+	if (machinesOf(status).every(({row}) => row.role === 'all roles')) {
+		return [tolerance('Machines', mayFail?.overall.machines, 'losing access to data')]
+	}
+	return [
+		tolerance('Storage nodes', failuresTolerated?.storageNodes, 'losing data'),
+		tolerance('Coordinators', failuresTolerated?.coordinators, 'losing the quorum')
+	]
+}
+
+/** @type {(status: Status) => Child[]} */
 export function figures(status) {
-	const {usage, space, failuresTolerated, backup, undo} = status
-	const tolerances = disksOfSingleMachine(status)
-		? [diskTolerance(status)]
-		: [
-				tolerance('Storage nodes', failuresTolerated?.storageNodes, 'losing data'),
-				tolerance('Coordinators', failuresTolerated?.coordinators, 'losing the quorum')
-			]
+	const {usage, space, backup, undo} = status
 	return [
 		stat(
 			'Stored',
@@ -135,7 +145,7 @@ export function figures(status) {
 			space ? bytes(space.usableBytes) : '—',
 			space ? `${bytes(space.freeBytes)} free on disks` : 'Not known now'
 		),
-		...tolerances,
+		...tolerances(status),
 		lastBackup(backup),
 		undo && undoHistory(undo)
 	]

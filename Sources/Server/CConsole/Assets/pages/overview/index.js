@@ -1,4 +1,4 @@
-// The Overview: health, capacity, traffic, nodes and background work, refreshed while it is open.
+// The Overview: health, capacity, traffic, machines and background work, refreshed while it is open.
 
 import {
 	admin,
@@ -18,9 +18,9 @@ import {
 } from '../../lib/index.js'
 import {targetLine} from '../operations/delivery.js'
 import {figures, healthPanel} from './health.js'
-import {disksOfSingleMachine} from './machine.js'
+import {disksOfSingleMachine, machinesOf} from './machine.js'
 import {maintenanceCard} from './maintenance.js'
-import {disksCard, nodesCard} from './nodes.js'
+import {disksCard, machinesCard} from './nodes.js'
 import {redundancyCard} from './redundancy.js'
 import {redraw, TIMEOUT_MILLISECONDS} from './refresh.js'
 import {trafficCard} from './traffic.js'
@@ -62,18 +62,18 @@ export function render(main, {signal}) {
 	const refresh = async () => {
 		try {
 			const status = await fetchStatus(signal)
-			const present = status.nodes.filter(node => node.membership !== 'left')
+			const machines = machinesOf(status)
 			const copies = plural(status.replicationFactor, 'copy', 'copies')
 			const layout = status.erasure ? 'or erasure coding' : 'of each object'
 			const disks = disksOfSingleMachine(status)
 			const size = disks
 				? `1 machine · ${plural(disks.length, 'disk')}`
-				: plural(present.length, 'node')
+				: plural(machines.length, 'machine')
 			const summary = ` · ${size} · ${copies} ${layout}`
 			redraw(subtitle, userText(status.name), summary)
 			redraw(health, healthPanel(status))
 			redraw(stats, figures(status))
-			redraw(nodes, disks ? disksCard(disks) : nodesCard(present, status))
+			redraw(nodes, disks ? disksCard(disks) : machinesCard(machines, status))
 			redraw(redundancy, notes(status), redundancyCard(status))
 			details.hidden = false
 		} catch (error) {

@@ -1,4 +1,6 @@
-// A store that is one process on one machine is shown by its disks, without cluster terms.
+// Groups the nodes of a report by machine. A single machine is shown by its disks alone.
+
+import {sum} from '../../lib/index.js'
 
 /**
  * @param {Status} status
@@ -16,3 +18,37 @@ export function disksOfSingleMachine({nodes}) {
 
 /** @type {(node: ClusterNode) => string} */
 export const diskName = node => node.disk ?? 'Data directory'
+
+/**
+ * A gateway of an earlier release sends no summary: each of its nodes then counts as a machine.
+ * @type {(status: Status) => MachineView[]}
+ */
+export function machinesOf({nodes, summary}) {
+	const present = nodes.filter(node => node.membership !== 'left')
+	if (!summary) return present.map(node => ({row: node, disks: []}))
+	return summary.machines.map(({name, roles, nodes: ids, zone, address, state, membership}) => {
+		const own = present.filter(node => ids.includes(node.id))
+		const storage = own.filter(node => node.role === 'storage')
+		const [first] = [...storage, ...own]
+		const row = {
+			...first,
+			// A node's id is exact, whereas its name may pass to a replacement.
+			id: own.length === 1 ? first.id : name,
+			label: name,
+			role: roles.length === 3 ? 'all roles' : roles.join(', '),
+			zone,
+			address,
+			state,
+			membership: membership === 'drained' ? 'draining' : membership,
+			capacityBytes: sum(storage.map(node => node.capacityBytes)),
+			freeBytes: sum(storage.map(node => node.freeBytes)),
+			partitions: sum(storage.map(node => node.partitions)),
+			problems: [...new Set(own.flatMap(node => node.problems))],
+			isLowOnSpace: own.some(node => node.isLowOnSpace)
+		}
+		return {row, disks: storage.filter(node => node.disk)}
+	})
+}
+
+/** @type {(row: ClusterNode) => boolean} */
+export const storesData = ({role}) => role === 'all roles' || role.includes('storage')

@@ -1,4 +1,4 @@
-// The nodes, grouped by zone and machine, or the disks of a single machine.
+// The machines, grouped by zone, or the disks of a single machine.
 
 import {
 	badge,
@@ -16,9 +16,8 @@ import {
 } from '../../lib/index.js'
 import {diskName} from './machine.js'
 
-const ROLES = ['coordinator', 'storage', 'gateway']
 /** @type {Record<string, Tone>} */
-export const STATE_TONES = {up: 'ok', suspect: 'warn', down: 'danger'}
+export const STATE_TONES = {up: 'ok', degraded: 'warn', suspect: 'warn', down: 'danger'}
 const NEARLY_FULL = 0.85
 const byName = new Intl.Collator('en', {numeric: true}).compare
 
@@ -73,35 +72,28 @@ export function disksCard(disks) {
 	)
 }
 
-/** @type {(nodes: ClusterNode[], status: Status) => HTMLElement} */
-export function nodesCard(nodes, {ranges, isStale}) {
-	const leader = ranges.find(range => range.name === 'system')?.leader
-	const sorted = nodes.toSorted(
-		(a, b) => ROLES.indexOf(a.role) - ROLES.indexOf(b.role) || byName(a.label, b.label)
-	)
-	const zones = [...new Set(nodes.map(node => node.zone))].sort(byName).map(zone => {
-		const members = sorted.filter(node => node.zone === zone)
+/** @type {(machines: MachineView[], status: Status) => HTMLElement} */
+export function machinesCard(machines, {isStale}) {
+	const zones = [...new Set(machines.map(({row}) => row.zone))].sort(byName).map(zone => {
+		const members = machines.filter(({row}) => row.zone === zone)
 		return group(
 			'zone',
 			visible(zone) || 'No zone',
 			h('h3', null, zone ? userText(zone) : 'No zone'),
-			[...new Set(members.map(node => node.machine ?? ''))].sort(byName).map(machine => {
-				const own = members.filter(node => (node.machine ?? '') === machine)
-				const rows = own.map(node =>
-					nodeRow(
-						node,
-						node.label,
-						muted('span', node.role, node.id === leader && ', leader'),
-						node.disk && muted('span', userText(node.disk))
-					)
-				)
-				return [machine && h('h4', null, 'Machine ', userText(machine)), h('ul', null, rows)]
-			})
+			h('ul', null, members.map(machineRows))
 		)
 	})
-	const up = nodes.filter(node => node.state === 'up').length
+	const up = machines.filter(({row}) => row.state === 'up').length
 	const subtitle = isStale
-		? 'Without a quorum, only the states of the coordinators are current.'
-		: `${up} of ${nodes.length} up, in ${plural(zones.length, 'zone')}`
-	return card({title: 'Nodes', subtitle}, div('zones', zones))
+		? 'Without a quorum, only the states of the machines with metadata are current.'
+		: `${up} of ${machines.length} up, in ${plural(zones.length, 'zone')}`
+	return card({title: 'Machines', subtitle}, div('zones', zones))
+}
+
+/** @type {(machine: MachineView) => Child} */
+function machineRows({row, disks}) {
+	const name = row.label
+	const rows = disks.map(disk => nodeRow(disk, `${name}:${disk.disk}`, muted('span', 'disk')))
+	const whole = disks.length > 0 ? {...row, capacityBytes: 0} : row
+	return [nodeRow(whole, name, muted('span', row.role)), rows]
 }

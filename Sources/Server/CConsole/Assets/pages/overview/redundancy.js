@@ -28,8 +28,8 @@ export function redundancyCard(status) {
 				'May fail',
 				plural(Math.max(0, overall.disks), 'disk'),
 				overall.disks < 1,
-				`Catalogue included: ${domains(overall)}.`,
-				`Chunks alone: ${domains(chunks)}.`
+				`Metadata included: ${domains(overall)}.`,
+				`Object data alone: ${domains(chunks)}.`
 			),
 		part(
 			'Erasure coding',
