@@ -57,5 +57,11 @@ struct Dstnode: AsyncParsableCommand {
 package func runCommandLine() async {
     if MCCommand.isInvoked { return await MCCommand.runCommandLine() }
     let server = MinIOArguments.words(in: ProcessArguments.current)
-    await Dstnode.main(server.map { ["server"] + $0 } ?? ProcessArguments.missedByRuntime)
+    let arguments = server.map { ["server"] + $0 } ?? ProcessArguments.current
+    do {
+        await Dstnode.main(try CommandWords.resolve(arguments, in: Dstnode.self))
+    } catch {
+        Terminal.printError(error.description)
+        Dstnode.exit(withError: ExitCode.validationFailure)
+    }
 }

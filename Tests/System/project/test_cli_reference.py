@@ -26,7 +26,7 @@ SHARED = {
 }
 # A group is the flags that two commands have in common, without those that are shared already.
 GROUPS = {
-    "connection": ("dstnode status", "dstnode user list"),
+    "connection": ("dstnode status", "dstnode account list"),
     "setting": ("dstnode start", "dstnode config check"),
     "provider": ("dstnode iam provider create", "dstnode iam provider update"),
     "target": ("dstnode target add", "dstnode target update"),
@@ -39,7 +39,8 @@ INTRODUCTION = f"""# CLI reference
 
 Each command lists its own arguments, and names the [shared flags](#shared-flags) that it also takes.
 Invalid arguments exit with code 64. Sizes and durations are written as in the
-[configuration reference](configuration.md#value-formats)."""
+[configuration reference](configuration.md#value-formats). You can write `ls` for `list`, `add` for `create`, and `rm`
+for `delete`, `remove` or `revoke`."""
 CONNECTION = """Commands that talk to a gateway need the root key or [admin rights](../access/admin-rights.md).
 They take the endpoint and the key from flags, from `--home`, from the `AWS_…` variables or, in a
 gateway's environment, from its own settings. They report an unreachable endpoint within 5 s and exit
@@ -68,6 +69,10 @@ def entries(section):
     return found
 
 
+def name_in(label):
+    return label.split()[0].rstrip(",")
+
+
 def read_helps(command="dstnode"):
     """The help of `command` and of all commands below it, by name."""
     overview, rest = dstnode("help", *command.split()[1:]).split(f"USAGE: {command}")
@@ -77,10 +82,11 @@ def read_helps(command="dstnode"):
     helps = {command: parsed}
     for title, section in zip(sections[::2], sections[1::2]):
         if title.endswith("SUBCOMMANDS"):
+            # A label lists the aliases too.
             labels = [label for label in entries(section) if label != TEST_ONLY]
             parsed.subcommands[title.removesuffix("SUBCOMMANDS").strip().capitalize()] = labels
             for label in labels:
-                helps |= read_helps(f"{command} {label.split()[0]}")
+                helps |= read_helps(f"{command} {name_in(label)}")
         else:
             parsed.arguments |= {k: v for k, v in entries(section).items() if k not in UNIVERSAL}
     return helps
@@ -139,7 +145,7 @@ def command_section(command, helps, singles, groups):
         return
     yield from map(markdown, parsed.paragraphs)
     for title, labels in parsed.subcommands.items():
-        links = ", ".join(link(label, f"{command} {label.split()[0]}") for label in labels)
+        links = ", ".join(link(label, f"{command} {name_in(label)}") for label in labels)
         yield f"{title or 'Commands'}: {links}."
     own, also = parsed.arguments, []
     for name, flags in (singles | groups).items():

@@ -12,7 +12,7 @@ struct ApplyCommand: AsyncParsableCommand {
         discussion: """
             It deletes nothing, and a second run changes nothing. An invalid file exits with code \
             78, and a conflict with the cluster with code 1, both before any change. \
-            docs/deploy/provisioning.md describes the file.
+            "Provisioning" in the manual describes the file.
             """)
 
     @Argument(help: "The YAML file, or - for standard input. Default: PROVISION_FILE.")

@@ -145,6 +145,7 @@ extension BackupCommand {
         @OptionGroup var place: LocationOptions
         @Option(help: "The backup to check. Default: the newest complete one.")
         var id: String?
+        @Option(help: BackupCommand.keyFileHelp) var encryptionKeyFile: String?
         @OptionGroup var keyOptions: BackupKeyOptions
         @OptionGroup var options: ReportOptions
 
@@ -167,7 +168,7 @@ extension BackupCommand {
         }
 
         private func verify(_ location: BackupLocation) async throws {
-            let access = try access()
+            let access = try access(keyFile: encryptionKeyFile)
             let backup = try await StoredBackup.open(
                 location, id: try id.map { try BackupID(parsing: $0) }, s3: access.s3)
             var reader: BackupReader?

@@ -6,6 +6,7 @@ import Core
 import Foundation
 import NodeAssembly
 import NodeConfiguration
+import NodeSettings
 import S3
 import UnixSignals
 
@@ -29,11 +30,16 @@ struct BackupCommand: AsyncParsableCommand {
             Prune.self, AcceptTarget.self, EndSchedule.self, Restore.self, CancelRestore.self,
         ])
 
+    static var keyFileHelp: ArgumentHelp {
+        ArgumentHelp("A file with the ENCRYPTION_KEY of the backup's cluster.", valueName: "file")
+    }
+
     /// The S3 settings and `ENCRYPTION_KEY`, from the environment or the file in `DST_CONFIG`.
-    static func access() throws -> NodeConfiguration.BackupAccess {
-        try NodeConfiguration.loadBackupAccess(
+    static func access(keyFile: String? = nil) throws -> NodeConfiguration.BackupAccess {
+        let flags = keyFile.map { [Setting.keys.encryptionKey.flagKey: $0] } ?? [:]
+        return try NodeConfiguration.loadBackupAccess(
             ConfigurationSources(
-                flags: [:], environment: ProcessInfo.processInfo.environment, yamlPath: nil,
+                flags: flags, environment: ProcessInfo.processInfo.environment, yamlPath: nil,
                 machine: .current()))
     }
 

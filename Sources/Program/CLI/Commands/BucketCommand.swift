@@ -2,18 +2,18 @@ import AdminAPI
 import ArgumentParser
 import Core
 
-/// `dstnode bucket`: usage and quotas, through the admin API of a gateway.
+/// `dstnode bucket`: buckets, with their usage and quotas.
 struct BucketCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bucket", abstract: "List buckets with their usage, and set quotas.",
-        subcommands: [List.self, Quota.self])
+        commandName: "bucket", abstract: "Create, list and delete buckets, and set quotas.",
+        subcommands: [Create.self, List.self, Delete.self, Quota.self])
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "list",
-            abstract: "List the buckets of all users with owner, objects, bytes and quota.")
+            abstract: "List the buckets of all accounts with owner, objects, bytes and quota.")
 
-        @Option(help: "Only the buckets of this user.")
+        @Option(name: UserCommand.flagNames(also: "owner"), help: "Only this account's buckets.")
         var owner: String?
         @OptionGroup var options: ReportOptions
 

@@ -35,7 +35,9 @@ struct EncryptionCommand: AsyncParsableCommand {
                 every earlier backup. It also works while the coordinators are down.
                 """)
 
-        @Option(help: ArgumentHelp("The file to create or replace.", valueName: "file"))
+        @Option(
+            name: [.long, .customLong("output")],
+            help: ArgumentHelp("The file to create or replace.", valueName: "file"))
         var to: String
         @OptionGroup var options: ClientOptions
 

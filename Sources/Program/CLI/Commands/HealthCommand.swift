@@ -9,7 +9,7 @@ struct HealthCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "health", abstract: "Check the health or readiness of nodes.",
         discussion: """
-            Without --address it checks the local node at LISTEN_ADDRESS, read from the \
+            Without --endpoint it checks the local node at LISTEN_ADDRESS, read from the \
             environment or the file in DST_CONFIG. /health covers the process and its disk; \
             /ready tells whether the node can serve its role. Exits with code 0 if all nodes \
             pass, otherwise 1. It uses plain HTTP, which every node answers, unless an address \
@@ -18,7 +18,9 @@ struct HealthCommand: AsyncParsableCommand {
 
     private static let pause = Duration.milliseconds(200)
 
-    @Option(parsing: .upToNextOption, help: "host:port or https://host:port of the nodes.")
+    @Option(
+        name: [.customLong("endpoint"), .long], parsing: .upToNextOption,
+        help: "host:port or https://host:port of the nodes.")
     var address: [String] = []
     @Flag(help: "Check /ready instead of /health.")
     var ready = false

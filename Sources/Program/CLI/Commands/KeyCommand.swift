@@ -19,7 +19,9 @@ struct KeyCommand: AsyncParsableCommand {
             commandName: "create",
             abstract: "Create an access key; its secret is shown only once.")
 
-        @Option(help: ArgumentHelp("Its account. Default: the built-in one.", valueName: "name"))
+        @Option(
+            name: UserCommand.flagNames(also: "user"),
+            help: ArgumentHelp("Its account. Default: the built-in one.", valueName: "name"))
         var user: String?
         @Option(
             help: ArgumentHelp(
@@ -42,7 +44,15 @@ struct KeyCommand: AsyncParsableCommand {
                 expiresSeconds: try expires.map { try KeyCommand.seconds($0, of: "--expires") },
                 policy: try restriction.document())
             request.iamUser = iamUser
-            try Self.show(try await create(request, by: try options.client()), json: options.json)
+            let client = try options.client()
+            let created = try await create(request, by: client)
+            try Self.show(created, json: options.json)
+            let check = KeyCheck(
+                client: client, key: created.id, account: user ?? UserName.builtIn, iamUser: iamUser
+            )
+            if let warning = await check.warning(for: restriction) {
+                Terminal.printError("warning: \(warning.printable)")
+            }
         }
 
         static func show(_ created: CreatedAccessKey, json: Bool) throws {
@@ -131,7 +141,7 @@ struct KeyCommand: AsyncParsableCommand {
 
         @Argument(help: "The access key.") var id: String
         @Option(
-            name: .customLong("in"),
+            name: [.customLong("in"), .customLong("expires")],
             help: ArgumentHelp("From now, such as 7d.", valueName: "duration"))
         var delay: DurationOption?
         @Flag(help: "Remove the expiry.")

@@ -48,7 +48,7 @@ struct KeyRestriction: ParsableArguments {
             let file = try FileHandle(forReadingFrom: URL(filePath: path))
             bytes = try file.read(upToCount: PolicyLimits.keyBytesMax + 1) ?? Data()
         } catch {
-            throw CommandFailure("cannot read \(path.printable): \(error.localizedDescription)")
+            throw CommandFailure("cannot read the policy: \(error)")
         }
         if bytes.count <= PolicyLimits.keyBytesMax,
             let text = String(validating: bytes, as: UTF8.self)

@@ -24,6 +24,7 @@ struct PolicyCommand: AsyncParsableCommand {
         @Option(help: ArgumentHelp("The caller is this access key.", valueName: "id"))
         var key: String?
         @Option(
+            name: UserCommand.flagNames(also: "user"),
             help: ArgumentHelp(
                 "The caller is an unrestricted key of this account, or its --iam-user or --role.",
                 valueName: "name")
@@ -52,7 +53,7 @@ struct PolicyCommand: AsyncParsableCommand {
                 iamUser == nil || role == nil
             else {
                 throw ValidationError(
-                    "give one of --key, --user, --iam-user, --role and --anonymous")
+                    "give one of --key, --account, --iam-user, --role and --anonymous")
             }
             _ = try conditions()
         }

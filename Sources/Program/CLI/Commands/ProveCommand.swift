@@ -15,6 +15,7 @@ struct ProveCommand: AsyncParsableCommand {
     private static let standardTimeout: DurationOption = "30s"
 
     @Option(
+        name: [.customLong("timeout"), .long],
         help:
             "How long to retry. Default: \(standardTimeout), but an unreachable gateway fails at once."
     )

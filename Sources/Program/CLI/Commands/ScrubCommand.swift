@@ -23,7 +23,7 @@ struct ScrubCommand: AsyncParsableCommand {
                 Exits with code 2 if the scrub could not be started on every node.
                 """)
 
-        @Argument(help: "NODE_ID or UUID of a storage node; all by default.") var name: String?
+        @Argument(help: "A machine's NODE_ID, or one disk; all by default.") var name: String?
         @OptionGroup var options: ReportOptions
 
         func run() async throws {
@@ -43,7 +43,7 @@ struct ScrubCommand: AsyncParsableCommand {
             abstract: "Show each storage node's progress and its last complete scrub.",
             discussion: "Exits with code 0 even if nodes are down; `dstnode status` checks health.")
 
-        @Argument(help: "NODE_ID or UUID of a storage node; all by default.") var name: String?
+        @Argument(help: "A machine's NODE_ID, or one disk; all by default.") var name: String?
         @OptionGroup var options: ReportOptions
 
         func run() async throws {

@@ -10,7 +10,8 @@ struct ServerCommand: AsyncParsableCommand {
             --address is LISTEN_ADDRESS and --console-address is CONSOLE_ADDRESS. --certs-dir (-S) \
             names a directory with public.crt and private.key, which make HTTPS required; \
             --config-dir (-C) is searched only for certs/. --json is LOG_FORMAT=json. --quiet \
-            and --compat have no effect. With --no-compat, a take-over does not check ETags. \
+            omits the lines that MinIO prints at start. --compat has no effect. \
+            With --no-compat, a take-over does not check ETags. \
             Several directories become DATA_PATHS. \
             URLs such as http://node{1...4}/data form a cluster. Other flags are refused. \
             The root key comes from MINIO_ROOT_USER and MINIO_ROOT_PASSWORD.

@@ -1,57 +1,29 @@
 import ArgumentParser
 import Foundation
 import NodeConfiguration
-import NodeSettings
 
 /// Every setting as a flag.
-///
-/// ArgumentParser finds options by reflection and fills them by decoding. Both are derived here
-/// from the declarations, in place of a property for each flag.
-struct SettingFlags: ParsableArguments, CustomReflectable {
-    private struct Key: CodingKey {
-        let stringValue: String
-        var intValue: Int? { nil }
-
-        init(stringValue: String) { self.stringValue = stringValue }
-        init?(intValue: Int) { nil }
-    }
-
+struct SettingFlags: ParsableArguments {
+    @Option(help: "A YAML file of settings (node_type: storage …). Default: DST_CONFIG.")
     private var config: String?
+    @OptionGroup(title: TopicFlags<0>.title) private var machine: TopicFlags<0>
+    @OptionGroup(title: TopicFlags<1>.title) private var disks: TopicFlags<1>
+    @OptionGroup(title: TopicFlags<2>.title) private var s3: TopicFlags<2>
+    @OptionGroup(title: TopicFlags<3>.title) private var http: TopicFlags<3>
+    @OptionGroup(title: TopicFlags<4>.title) private var backup: TopicFlags<4>
+    @OptionGroup(title: TopicFlags<5>.title) private var cluster: TopicFlags<5>
+    @OptionGroup(title: TopicFlags<6>.title) private var cloud: TopicFlags<6>
+    @OptionGroup(title: TopicFlags<7>.title) private var encryption: TopicFlags<7>
+    @OptionGroup(title: TopicFlags<8>.title) private var maintenance: TopicFlags<8>
+    @OptionGroup(title: TopicFlags<9>.title) private var log: TopicFlags<9>
+
     /// What was given, by setting key.
-    private(set) var given: [String: String] = [:]
-
-    init() {}
-
-    init(from decoder: any Decoder) throws {
-        let container = try decoder.container(keyedBy: Key.self)
-        func value<Value>(_ key: String, as type: Value.Type) throws -> Value {
-            try container.decode(Option<Value>.self, forKey: Key(stringValue: key)).wrappedValue
-        }
-        config = try value("config", as: String?.self)
-        for setting in Setting.all {
-            if setting.hasRepeatedFlag {
-                let items = try value(setting.key, as: [String].self)
-                given[setting.flagKey] = items.isEmpty ? nil : items.joined(separator: ",")
-            } else {
-                given[setting.flagKey] = try value(setting.key, as: String?.self)
-            }
-        }
-    }
-
-    var customMirror: Mirror {
-        let config = Option<String?>(
-            help: "A YAML file of settings (node_type: storage …). Default: DST_CONFIG.")
-        let options: [Mirror.Child] = Setting.all.map { ($0.key, Self.option(for: $0)) }
-        return Mirror(self, children: [("config", config)] + options)
-    }
-
-    private static func option(for setting: Setting) -> Any {
-        let names = [setting.shortFlag, setting.flag].compactMap { $0 }
-        let name = NameSpecification(names.map { .customLong($0) })
-        let help = ArgumentHelp(
-            (setting.isSecret ? "A file with \(setting.name). " : "") + setting.summary)
-        guard setting.hasRepeatedFlag else { return Option<String?>(name: name, help: help) }
-        return Option<[String]>(wrappedValue: [], name: name, parsing: .upToNextOption, help: help)
+    var given: [String: String] {
+        let topics: [[String: String]] = [
+            machine.given, disks.given, s3.given, http.given, backup.given, cluster.given,
+            cloud.given, encryption.given, maintenance.given, log.given,
+        ]
+        return Dictionary(uniqueKeysWithValues: topics.joined().map { ($0.key, $0.value) })
     }
 
     /// Reads flags, environment and YAML. On a problem, prints it on standard error and exits with

@@ -49,7 +49,9 @@ struct SettingsCommand: AsyncParsableCommand {
                 365d, or off; true or false; an ownership.
                 """)
         var value: String
-        @Option(help: "How long to wait for the copies of REPLICATION_FACTOR; 0s only starts.")
+        @Option(
+            name: DurationOption.waitNames,
+            help: "How long to wait for the copies of REPLICATION_FACTOR; 0s only starts.")
         var wait: DurationOption = "1h"
         @Flag(help: "Lower REPLICATION_FACTOR although that deletes copies.")
         var force: Bool = false

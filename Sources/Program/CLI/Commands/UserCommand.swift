@@ -3,26 +3,33 @@ import ArgumentParser
 import Core
 import S3Base
 
-/// `dstnode user`: users, through the admin API of a gateway.
+/// `dstnode account`, also `dstnode user`: accounts, through the admin API of a gateway.
 struct UserCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "user", abstract: "Manage accounts: tenants with their own buckets.",
+        commandName: "account", abstract: "Manage accounts: tenants with their own buckets.",
         discussion: """
-            A user is an account: it owns the buckets that it creates, and has no access to others \
-            unless it is granted. Give it a key with `dstnode key create --user NAME`.
+            An account owns the buckets that it creates, and has no access to others unless it is \
+            granted. Give it a key with `dstnode key create --account NAME`.
 
-            To give a person or an application access to existing buckets, use `dstnode iam`.
+            To give an application access to an existing bucket, use `dstnode key create --bucket \
+            NAME`. For people, and for rights that change, use `dstnode iam`.
             """,
-        subcommands: [Create.self, List.self, Limit.self, Disable.self, Enable.self, Delete.self])
+        subcommands: [Create.self, List.self, Limit.self, Disable.self, Enable.self, Delete.self],
+        aliases: ["user"])
+
+    /// The names of a flag that takes an account, with the one that the command had first.
+    static func flagNames(also former: String) -> NameSpecification {
+        [.customLong("account"), .customLong(former)]
+    }
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "create", abstract: "Create a user.")
+            commandName: "create", abstract: "Create an account.")
 
         @Argument(help: "\(UserName.rule).") var name: String
-        @Option(help: ArgumentHelp("Lets ACL grants name the user.", valueName: "address"))
+        @Option(help: ArgumentHelp("Lets ACL grants name the account.", valueName: "address"))
         var email: String?
-        @Flag(help: "Accept the name of a deleted user, with all that is still granted to it.")
+        @Flag(help: "Accept the name of a deleted account, with all that is still granted to it.")
         var reuseName = false
         @OptionGroup var options: ReportOptions
 
@@ -38,7 +45,7 @@ struct UserCommand: AsyncParsableCommand {
 
     struct List: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "list", abstract: "List the users.")
+            commandName: "list", abstract: "List the accounts.")
 
         @OptionGroup var options: ReportOptions
 
@@ -66,9 +73,9 @@ struct UserCommand: AsyncParsableCommand {
     struct Disable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "disable",
-            abstract: "Disable a user: the requests of all its keys are refused.")
+            abstract: "Disable an account: the requests of all its keys are refused.")
 
-        @Argument(help: "The user.") var name: String
+        @Argument(help: "The account.") var name: String
         @OptionGroup var options: ClientOptions
 
         func validate() throws { try UserCommand.check(name) }
@@ -80,9 +87,9 @@ struct UserCommand: AsyncParsableCommand {
 
     struct Enable: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            commandName: "enable", abstract: "Enable a disabled user.")
+            commandName: "enable", abstract: "Enable a disabled account.")
 
-        @Argument(help: "The user.") var name: String
+        @Argument(help: "The account.") var name: String
         @OptionGroup var options: ClientOptions
 
         func validate() throws { try UserCommand.check(name) }
@@ -95,9 +102,9 @@ struct UserCommand: AsyncParsableCommand {
     struct Delete: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "delete",
-            abstract: "Delete a user that owns no buckets, with all its keys.")
+            abstract: "Delete an account that owns no buckets, with all its keys.")
 
-        @Argument(help: "The user.") var name: String
+        @Argument(help: "The account.") var name: String
         @OptionGroup var options: ClientOptions
 
         func validate() throws { try UserCommand.check(name) }

@@ -25,7 +25,7 @@ struct IAMCommand: AsyncParsableCommand {
         abstract: "Give people and applications access to an account.",
         discussion: """
             IAM users, groups and roles share the buckets of their account, as far as policies \
-            allow. For a separate tenant with its own buckets and limits, use `dstnode user`.
+            allow. For a separate tenant with its own buckets and limits, use `dstnode account`.
 
             For inline policies, tags and paths, use `aws iam` or a provisioning file.
             """,

@@ -36,7 +36,7 @@ struct MCCommand: AsyncParsableCommand {
     private static let unsupported =
         "unsupported command or arguments. This image's mc has only alias set, alias remove, mb, "
         + "ls, anonymous set and ready; 'mc COMMAND --help' lists their flags. For anything else, "
-        + "run MinIO's client in a container of its own: see docs/minio/replace.md"
+        + "run MinIO's client in a container of its own: see \"Replace MinIO\" in the manual"
 
     static func report(_ text: String) { Terminal.printError("mc: <ERROR> \(text)") }
 

@@ -88,7 +88,7 @@ extension MigrateCommand {
         private static func blocker(_ migration: MigrationStatus, isStalled: Bool) -> String? {
             guard migration.isTakeover, migration.state.isActive else {
                 return
-                    "the take-over has ended; see \"Reclaim\" in docs/minio/replace.md"
+                    "the take-over has ended; see \"Replace MinIO\" in the manual"
             }
             if migration.isPaused { return "the copy is paused; run `dstnode migrate resume`" }
             if migration.state == .running, migration.pass == nil, migration.failures > 0 {

@@ -13,7 +13,7 @@ struct MigrateImportIAMCommand: AsyncParsableCommand {
         discussion: """
             It needs no running migration. A later import into the same account applies MinIO's \
             changes, deletions included. It exits with code 2 if a credential will not work. \
-            docs/minio/users.md describes how rights are translated.
+            "Import MinIO's users" in the manual describes how rights are translated.
             """)
 
     @Argument(help: "The zip file of `mc admin cluster iam export`, or - for standard input.")

@@ -36,7 +36,9 @@ extension BackupCommand {
             name: .customLong("as"), help: ArgumentHelp("The bucket's new name.", valueName: "name")
         )
         var newName: String?
-        @Option(help: "Give the bucket and its objects to this user, without ACLs and policy.")
+        @Option(
+            name: UserCommand.flagNames(also: "owner"),
+            help: "Give the bucket and its objects to this account, without ACLs and policy.")
         var owner: String?
         @Option(help: ArgumentHelp("Leave out this bucket setting.", valueName: "setting"))
         var without: [RestorePlan.Omission] = []
@@ -45,12 +47,14 @@ extension BackupCommand {
         @Option(help: "Limit the chunk data sent per second, such as 100MiB.")
         var rate: String?
         @Option(
+            name: [.customLong("concurrency"), .long],
             help: ArgumentHelp(
                 "Concurrent requests of up to 8 MiB, from 1 to 8. Default: 4, or 1 under a memory "
                     + "limit below 1 GiB."))
         var parallel: Int?
         @Option(help: "Holds one range of the catalogue at a time. Default: TMPDIR, or /tmp.")
         var workDir: String?
+        @Option(help: BackupCommand.keyFileHelp) var encryptionKeyFile: String?
         @OptionGroup var keyOptions: BackupKeyOptions
         @OptionGroup var options: ReportOptions
 
@@ -107,7 +111,7 @@ extension BackupCommand {
         }
 
         private func open(_ location: BackupLocation) async throws -> RestoreSource {
-            let access = try access()
+            let access = try access(keyFile: encryptionKeyFile)
             let backup = try await StoredBackup.open(
                 location, id: try id.map { try BackupID(parsing: $0) }, s3: access.s3)
             guard backup.manifest.data != nil else {
