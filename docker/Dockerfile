@@ -22,9 +22,10 @@ RUN apt-get update \
     && useradd --uid 10001 --gid dstorage --no-create-home --home-dir /var/lib/dstorage \
         --shell /usr/sbin/nologin dstorage \
     # A new volume takes owner and mode from here, and any user must be able to write it. The
-    # other paths are where MinIO services usually mount their volume, and those for DATA_PATHS.
+    # other paths are where MinIO services usually mount their volume, and those for DATA_PATHS
+    # and BACKUP_TARGET.
     && install -d -o dstorage -g dstorage -m 1777 /var/lib/dstorage \
-        /data /bitnami/minio/data /export /minio_data /mnt/data /storage \
+        /data /bitnami/minio/data /export /minio_data /mnt/data /storage /mnt/backups \
         $(seq -f /mnt/disk%g 16) $(seq -f /data%g 16) \
     && ln -s dstnode /usr/bin/minio \
     # As in MinIO's image: `sh -c 'mkdir … && minio server …'` then execs the node, so it gets SIGTERM.
