@@ -32,6 +32,8 @@ from stores import (
 )
 from workloads import READS, WRITES, Bucket, Sample, Workload
 
+# A ratio within this factor of 1 counts as level. docs/performance.md gives its basis.
+NOISE: float = 4 / 3
 # To settle, and again to measure.
 IDLE_SECONDS = 10
 
@@ -104,7 +106,8 @@ def comparison(results: list[Result]) -> str:
             f"{ratios[-1]:.2f}", f"{median(times):.1f} / {times[len(times) * 99 // 100]:.1f}",
         ])
     verdict = (
-        f"{ours.name} is ahead in {sum(one > 1 for one in ratios)} of {len(ratios)} workloads. "
+        f"{ours.name} is ahead in {sum(one > NOISE for one in ratios)} and behind in "
+        f"{sum(one < 1 / NOISE for one in ratios)} of {len(ratios)} workloads, and level in the others. "
         "The geometric mean of its rate over the best other store's is "
         f"{geometric_mean(ratios):.2f}."
     )
