@@ -79,276 +79,339 @@ static const unsigned char file24[] = {
 #embed "Assets/lib/xml.js"
 };
 static const unsigned char file25[] = {
-#embed "Assets/pages/access/create-key.js"
+#embed "Assets/pages/access/client-settings.js"
 };
 static const unsigned char file26[] = {
-#embed "Assets/pages/access/explain.js"
+#embed "Assets/pages/access/create-key.js"
 };
 static const unsigned char file27[] = {
-#embed "Assets/pages/access/index.js"
+#embed "Assets/pages/access/explain.js"
 };
 static const unsigned char file28[] = {
-#embed "Assets/pages/access/key-policy.js"
+#embed "Assets/pages/access/index.js"
 };
 static const unsigned char file29[] = {
-#embed "Assets/pages/access/keys.js"
+#embed "Assets/pages/access/key-policy.js"
 };
 static const unsigned char file30[] = {
-#embed "Assets/pages/access/parts.js"
+#embed "Assets/pages/access/keys.js"
 };
 static const unsigned char file31[] = {
-#embed "Assets/pages/access/sections.js"
+#embed "Assets/pages/access/parts.js"
 };
 static const unsigned char file32[] = {
-#embed "Assets/pages/access/tokens.js"
+#embed "Assets/pages/access/sections.js"
 };
 static const unsigned char file33[] = {
-#embed "Assets/pages/access/users.js"
+#embed "Assets/pages/access/tokens.js"
 };
 static const unsigned char file34[] = {
-#embed "Assets/pages/buckets/cors.js"
+#embed "Assets/pages/access/users.js"
 };
 static const unsigned char file35[] = {
-#embed "Assets/pages/buckets/create.js"
+#embed "Assets/pages/buckets/cors.js"
 };
 static const unsigned char file36[] = {
-#embed "Assets/pages/buckets/encryption.js"
+#embed "Assets/pages/buckets/create.js"
 };
 static const unsigned char file37[] = {
-#embed "Assets/pages/buckets/header.js"
+#embed "Assets/pages/buckets/encryption.js"
 };
 static const unsigned char file38[] = {
-#embed "Assets/pages/buckets/index.js"
+#embed "Assets/pages/buckets/header.js"
 };
 static const unsigned char file39[] = {
-#embed "Assets/pages/buckets/lifecycle-filter.js"
+#embed "Assets/pages/buckets/index.js"
 };
 static const unsigned char file40[] = {
-#embed "Assets/pages/buckets/lifecycle.js"
+#embed "Assets/pages/buckets/lifecycle-filter.js"
 };
 static const unsigned char file41[] = {
-#embed "Assets/pages/buckets/list.js"
+#embed "Assets/pages/buckets/lifecycle.js"
 };
 static const unsigned char file42[] = {
-#embed "Assets/pages/buckets/markup.js"
+#embed "Assets/pages/buckets/list.js"
 };
 static const unsigned char file43[] = {
-#embed "Assets/pages/buckets/policy.js"
+#embed "Assets/pages/buckets/markup.js"
 };
 static const unsigned char file44[] = {
-#embed "Assets/pages/buckets/protection.js"
+#embed "Assets/pages/buckets/policy.js"
 };
 static const unsigned char file45[] = {
-#embed "Assets/pages/buckets/public-access.js"
+#embed "Assets/pages/buckets/protection.js"
 };
 static const unsigned char file46[] = {
-#embed "Assets/pages/buckets/public-mark.js"
+#embed "Assets/pages/buckets/public-access.js"
 };
 static const unsigned char file47[] = {
-#embed "Assets/pages/buckets/rule-list.js"
+#embed "Assets/pages/buckets/public-mark.js"
 };
 static const unsigned char file48[] = {
-#embed "Assets/pages/buckets/sections.js"
+#embed "Assets/pages/buckets/reachable.js"
 };
 static const unsigned char file49[] = {
-#embed "Assets/pages/buckets/settings-api.js"
+#embed "Assets/pages/buckets/rule-list.js"
 };
 static const unsigned char file50[] = {
-#embed "Assets/pages/buckets/usage.js"
+#embed "Assets/pages/buckets/sections.js"
 };
 static const unsigned char file51[] = {
-#embed "Assets/pages/iam/api.js"
+#embed "Assets/pages/buckets/settings-api.js"
 };
 static const unsigned char file52[] = {
-#embed "Assets/pages/iam/index.js"
+#embed "Assets/pages/buckets/tags.js"
 };
 static const unsigned char file53[] = {
-#embed "Assets/pages/iam/parts.js"
+#embed "Assets/pages/buckets/usage.js"
 };
 static const unsigned char file54[] = {
-#embed "Assets/pages/iam/policy.js"
+#embed "Assets/pages/iam/api.js"
 };
 static const unsigned char file55[] = {
-#embed "Assets/pages/iam/principals.js"
+#embed "Assets/pages/iam/index.js"
 };
 static const unsigned char file56[] = {
-#embed "Assets/pages/iam/provider.js"
+#embed "Assets/pages/iam/parts.js"
 };
 static const unsigned char file57[] = {
-#embed "Assets/pages/objects/copy.js"
+#embed "Assets/pages/iam/policy.js"
 };
 static const unsigned char file58[] = {
-#embed "Assets/pages/objects/delete.js"
+#embed "Assets/pages/iam/principals.js"
 };
 static const unsigned char file59[] = {
-#embed "Assets/pages/objects/details.js"
+#embed "Assets/pages/iam/provider.js"
 };
 static const unsigned char file60[] = {
-#embed "Assets/pages/objects/folder-table.js"
+#embed "Assets/pages/iam/template.js"
 };
 static const unsigned char file61[] = {
-#embed "Assets/pages/objects/folder.js"
+#embed "Assets/pages/objects/collection.js"
 };
 static const unsigned char file62[] = {
-#embed "Assets/pages/objects/head.js"
+#embed "Assets/pages/objects/copy.js"
 };
 static const unsigned char file63[] = {
-#embed "Assets/pages/objects/index.js"
+#embed "Assets/pages/objects/delete.js"
 };
 static const unsigned char file64[] = {
-#embed "Assets/pages/objects/links.js"
+#embed "Assets/pages/objects/denied.js"
 };
 static const unsigned char file65[] = {
-#embed "Assets/pages/objects/listing.js"
+#embed "Assets/pages/objects/details.js"
 };
 static const unsigned char file66[] = {
-#embed "Assets/pages/objects/multipart.js"
+#embed "Assets/pages/objects/folder-content.js"
 };
 static const unsigned char file67[] = {
-#embed "Assets/pages/objects/needs.js"
+#embed "Assets/pages/objects/folder-table.js"
 };
 static const unsigned char file68[] = {
-#embed "Assets/pages/objects/object.js"
+#embed "Assets/pages/objects/folder.js"
 };
 static const unsigned char file69[] = {
-#embed "Assets/pages/objects/pager.js"
+#embed "Assets/pages/objects/head.js"
 };
 static const unsigned char file70[] = {
-#embed "Assets/pages/objects/pairs.js"
+#embed "Assets/pages/objects/index.js"
 };
 static const unsigned char file71[] = {
-#embed "Assets/pages/objects/paths.js"
+#embed "Assets/pages/objects/links.js"
 };
 static const unsigned char file72[] = {
-#embed "Assets/pages/objects/preview.js"
+#embed "Assets/pages/objects/listing.js"
 };
 static const unsigned char file73[] = {
-#embed "Assets/pages/objects/tags.js"
+#embed "Assets/pages/objects/lock.js"
 };
 static const unsigned char file74[] = {
-#embed "Assets/pages/objects/upload/panel.js"
+#embed "Assets/pages/objects/media.js"
 };
 static const unsigned char file75[] = {
-#embed "Assets/pages/objects/upload/pick.js"
+#embed "Assets/pages/objects/multipart.js"
 };
 static const unsigned char file76[] = {
-#embed "Assets/pages/objects/upload/put.js"
+#embed "Assets/pages/objects/needs.js"
 };
 static const unsigned char file77[] = {
-#embed "Assets/pages/objects/upload/queue.js"
+#embed "Assets/pages/objects/object.js"
 };
 static const unsigned char file78[] = {
-#embed "Assets/pages/objects/upload/transfer.js"
+#embed "Assets/pages/objects/pager.js"
 };
 static const unsigned char file79[] = {
-#embed "Assets/pages/objects/versions.js"
+#embed "Assets/pages/objects/pairs.js"
 };
 static const unsigned char file80[] = {
-#embed "Assets/pages/operations/backups.js"
+#embed "Assets/pages/objects/paths.js"
 };
 static const unsigned char file81[] = {
-#embed "Assets/pages/operations/delivery.js"
+#embed "Assets/pages/objects/preview.js"
 };
 static const unsigned char file82[] = {
-#embed "Assets/pages/operations/fsck.js"
+#embed "Assets/pages/objects/public-url.js"
 };
 static const unsigned char file83[] = {
-#embed "Assets/pages/operations/index.js"
+#embed "Assets/pages/objects/restore.js"
 };
 static const unsigned char file84[] = {
-#embed "Assets/pages/operations/live.js"
+#embed "Assets/pages/objects/retention.js"
 };
 static const unsigned char file85[] = {
-#embed "Assets/pages/operations/migration.js"
+#embed "Assets/pages/objects/scan.js"
 };
 static const unsigned char file86[] = {
-#embed "Assets/pages/operations/nodes.js"
+#embed "Assets/pages/objects/search.js"
 };
 static const unsigned char file87[] = {
-#embed "Assets/pages/operations/scrub.js"
+#embed "Assets/pages/objects/size.js"
 };
 static const unsigned char file88[] = {
-#embed "Assets/pages/operations/upgrade.js"
+#embed "Assets/pages/objects/sorting.js"
 };
 static const unsigned char file89[] = {
-#embed "Assets/pages/overview/chart.js"
+#embed "Assets/pages/objects/tags.js"
 };
 static const unsigned char file90[] = {
-#embed "Assets/pages/overview/health.js"
+#embed "Assets/pages/objects/upload/panel.js"
 };
 static const unsigned char file91[] = {
-#embed "Assets/pages/overview/index.js"
+#embed "Assets/pages/objects/upload/pick.js"
 };
 static const unsigned char file92[] = {
-#embed "Assets/pages/overview/machine.js"
+#embed "Assets/pages/objects/upload/put.js"
 };
 static const unsigned char file93[] = {
-#embed "Assets/pages/overview/maintenance.js"
+#embed "Assets/pages/objects/upload/queue.js"
 };
 static const unsigned char file94[] = {
-#embed "Assets/pages/overview/nodes.js"
+#embed "Assets/pages/objects/upload/transfer.js"
 };
 static const unsigned char file95[] = {
-#embed "Assets/pages/overview/rates.js"
+#embed "Assets/pages/objects/versions.js"
 };
 static const unsigned char file96[] = {
-#embed "Assets/pages/overview/redundancy.js"
+#embed "Assets/pages/objects/zip/archive.js"
 };
 static const unsigned char file97[] = {
-#embed "Assets/pages/overview/refresh.js"
+#embed "Assets/pages/objects/zip/download.js"
 };
 static const unsigned char file98[] = {
-#embed "Assets/pages/overview/traffic.js"
+#embed "Assets/pages/objects/zip/names.js"
 };
 static const unsigned char file99[] = {
-#embed "Assets/pages/sign-in/authenticate.js"
+#embed "Assets/pages/objects/zip/sinks.js"
 };
 static const unsigned char file100[] = {
-#embed "Assets/pages/sign-in/index.js"
+#embed "Assets/pages/objects/zip/writer.js"
 };
 static const unsigned char file101[] = {
-#embed "Assets/pages/sign-in/sso.js"
+#embed "Assets/pages/operations/backups.js"
 };
 static const unsigned char file102[] = {
-#embed "Assets/pages/undo/buckets.js"
+#embed "Assets/pages/operations/delivery.js"
 };
 static const unsigned char file103[] = {
-#embed "Assets/pages/undo/index.js"
+#embed "Assets/pages/operations/fsck.js"
 };
 static const unsigned char file104[] = {
-#embed "Assets/pages/undo/removed.js"
+#embed "Assets/pages/operations/index.js"
 };
 static const unsigned char file105[] = {
-#embed "Assets/pages/undo/report.js"
+#embed "Assets/pages/operations/live.js"
 };
 static const unsigned char file106[] = {
-#embed "Assets/pages/undo/run.js"
+#embed "Assets/pages/operations/migration.js"
 };
 static const unsigned char file107[] = {
-#embed "Assets/pages/undo/times.js"
+#embed "Assets/pages/operations/nodes.js"
 };
 static const unsigned char file108[] = {
-#embed "Assets/styles/access.css"
+#embed "Assets/pages/operations/scrub.js"
 };
 static const unsigned char file109[] = {
-#embed "Assets/styles/base.css"
+#embed "Assets/pages/operations/upgrade.js"
 };
 static const unsigned char file110[] = {
-#embed "Assets/styles/buckets.css"
+#embed "Assets/pages/overview/chart.js"
 };
 static const unsigned char file111[] = {
-#embed "Assets/styles/components.css"
+#embed "Assets/pages/overview/health.js"
 };
 static const unsigned char file112[] = {
-#embed "Assets/styles/controls.css"
+#embed "Assets/pages/overview/index.js"
 };
 static const unsigned char file113[] = {
-#embed "Assets/styles/objects.css"
+#embed "Assets/pages/overview/machine.js"
 };
 static const unsigned char file114[] = {
-#embed "Assets/styles/overview.css"
+#embed "Assets/pages/overview/maintenance.js"
 };
 static const unsigned char file115[] = {
+#embed "Assets/pages/overview/nodes.js"
+};
+static const unsigned char file116[] = {
+#embed "Assets/pages/overview/rates.js"
+};
+static const unsigned char file117[] = {
+#embed "Assets/pages/overview/redundancy.js"
+};
+static const unsigned char file118[] = {
+#embed "Assets/pages/overview/refresh.js"
+};
+static const unsigned char file119[] = {
+#embed "Assets/pages/overview/traffic.js"
+};
+static const unsigned char file120[] = {
+#embed "Assets/pages/sign-in/authenticate.js"
+};
+static const unsigned char file121[] = {
+#embed "Assets/pages/sign-in/index.js"
+};
+static const unsigned char file122[] = {
+#embed "Assets/pages/sign-in/sso.js"
+};
+static const unsigned char file123[] = {
+#embed "Assets/pages/undo/buckets.js"
+};
+static const unsigned char file124[] = {
+#embed "Assets/pages/undo/index.js"
+};
+static const unsigned char file125[] = {
+#embed "Assets/pages/undo/removed.js"
+};
+static const unsigned char file126[] = {
+#embed "Assets/pages/undo/report.js"
+};
+static const unsigned char file127[] = {
+#embed "Assets/pages/undo/run.js"
+};
+static const unsigned char file128[] = {
+#embed "Assets/pages/undo/times.js"
+};
+static const unsigned char file129[] = {
+#embed "Assets/styles/access.css"
+};
+static const unsigned char file130[] = {
+#embed "Assets/styles/base.css"
+};
+static const unsigned char file131[] = {
+#embed "Assets/styles/buckets.css"
+};
+static const unsigned char file132[] = {
+#embed "Assets/styles/components.css"
+};
+static const unsigned char file133[] = {
+#embed "Assets/styles/controls.css"
+};
+static const unsigned char file134[] = {
+#embed "Assets/styles/objects.css"
+};
+static const unsigned char file135[] = {
+#embed "Assets/styles/overview.css"
+};
+static const unsigned char file136[] = {
 #embed "Assets/styles/shell.css"
 };
 
@@ -378,97 +441,118 @@ static const dst_console_asset assets[] = {
     {"lib/ui/layout.js", file22, sizeof file22},
     {"lib/ui/states.js", file23, sizeof file23},
     {"lib/xml.js", file24, sizeof file24},
-    {"pages/access/create-key.js", file25, sizeof file25},
-    {"pages/access/explain.js", file26, sizeof file26},
-    {"pages/access/index.js", file27, sizeof file27},
-    {"pages/access/key-policy.js", file28, sizeof file28},
-    {"pages/access/keys.js", file29, sizeof file29},
-    {"pages/access/parts.js", file30, sizeof file30},
-    {"pages/access/sections.js", file31, sizeof file31},
-    {"pages/access/tokens.js", file32, sizeof file32},
-    {"pages/access/users.js", file33, sizeof file33},
-    {"pages/buckets/cors.js", file34, sizeof file34},
-    {"pages/buckets/create.js", file35, sizeof file35},
-    {"pages/buckets/encryption.js", file36, sizeof file36},
-    {"pages/buckets/header.js", file37, sizeof file37},
-    {"pages/buckets/index.js", file38, sizeof file38},
-    {"pages/buckets/lifecycle-filter.js", file39, sizeof file39},
-    {"pages/buckets/lifecycle.js", file40, sizeof file40},
-    {"pages/buckets/list.js", file41, sizeof file41},
-    {"pages/buckets/markup.js", file42, sizeof file42},
-    {"pages/buckets/policy.js", file43, sizeof file43},
-    {"pages/buckets/protection.js", file44, sizeof file44},
-    {"pages/buckets/public-access.js", file45, sizeof file45},
-    {"pages/buckets/public-mark.js", file46, sizeof file46},
-    {"pages/buckets/rule-list.js", file47, sizeof file47},
-    {"pages/buckets/sections.js", file48, sizeof file48},
-    {"pages/buckets/settings-api.js", file49, sizeof file49},
-    {"pages/buckets/usage.js", file50, sizeof file50},
-    {"pages/iam/api.js", file51, sizeof file51},
-    {"pages/iam/index.js", file52, sizeof file52},
-    {"pages/iam/parts.js", file53, sizeof file53},
-    {"pages/iam/policy.js", file54, sizeof file54},
-    {"pages/iam/principals.js", file55, sizeof file55},
-    {"pages/iam/provider.js", file56, sizeof file56},
-    {"pages/objects/copy.js", file57, sizeof file57},
-    {"pages/objects/delete.js", file58, sizeof file58},
-    {"pages/objects/details.js", file59, sizeof file59},
-    {"pages/objects/folder-table.js", file60, sizeof file60},
-    {"pages/objects/folder.js", file61, sizeof file61},
-    {"pages/objects/head.js", file62, sizeof file62},
-    {"pages/objects/index.js", file63, sizeof file63},
-    {"pages/objects/links.js", file64, sizeof file64},
-    {"pages/objects/listing.js", file65, sizeof file65},
-    {"pages/objects/multipart.js", file66, sizeof file66},
-    {"pages/objects/needs.js", file67, sizeof file67},
-    {"pages/objects/object.js", file68, sizeof file68},
-    {"pages/objects/pager.js", file69, sizeof file69},
-    {"pages/objects/pairs.js", file70, sizeof file70},
-    {"pages/objects/paths.js", file71, sizeof file71},
-    {"pages/objects/preview.js", file72, sizeof file72},
-    {"pages/objects/tags.js", file73, sizeof file73},
-    {"pages/objects/upload/panel.js", file74, sizeof file74},
-    {"pages/objects/upload/pick.js", file75, sizeof file75},
-    {"pages/objects/upload/put.js", file76, sizeof file76},
-    {"pages/objects/upload/queue.js", file77, sizeof file77},
-    {"pages/objects/upload/transfer.js", file78, sizeof file78},
-    {"pages/objects/versions.js", file79, sizeof file79},
-    {"pages/operations/backups.js", file80, sizeof file80},
-    {"pages/operations/delivery.js", file81, sizeof file81},
-    {"pages/operations/fsck.js", file82, sizeof file82},
-    {"pages/operations/index.js", file83, sizeof file83},
-    {"pages/operations/live.js", file84, sizeof file84},
-    {"pages/operations/migration.js", file85, sizeof file85},
-    {"pages/operations/nodes.js", file86, sizeof file86},
-    {"pages/operations/scrub.js", file87, sizeof file87},
-    {"pages/operations/upgrade.js", file88, sizeof file88},
-    {"pages/overview/chart.js", file89, sizeof file89},
-    {"pages/overview/health.js", file90, sizeof file90},
-    {"pages/overview/index.js", file91, sizeof file91},
-    {"pages/overview/machine.js", file92, sizeof file92},
-    {"pages/overview/maintenance.js", file93, sizeof file93},
-    {"pages/overview/nodes.js", file94, sizeof file94},
-    {"pages/overview/rates.js", file95, sizeof file95},
-    {"pages/overview/redundancy.js", file96, sizeof file96},
-    {"pages/overview/refresh.js", file97, sizeof file97},
-    {"pages/overview/traffic.js", file98, sizeof file98},
-    {"pages/sign-in/authenticate.js", file99, sizeof file99},
-    {"pages/sign-in/index.js", file100, sizeof file100},
-    {"pages/sign-in/sso.js", file101, sizeof file101},
-    {"pages/undo/buckets.js", file102, sizeof file102},
-    {"pages/undo/index.js", file103, sizeof file103},
-    {"pages/undo/removed.js", file104, sizeof file104},
-    {"pages/undo/report.js", file105, sizeof file105},
-    {"pages/undo/run.js", file106, sizeof file106},
-    {"pages/undo/times.js", file107, sizeof file107},
-    {"styles/access.css", file108, sizeof file108},
-    {"styles/base.css", file109, sizeof file109},
-    {"styles/buckets.css", file110, sizeof file110},
-    {"styles/components.css", file111, sizeof file111},
-    {"styles/controls.css", file112, sizeof file112},
-    {"styles/objects.css", file113, sizeof file113},
-    {"styles/overview.css", file114, sizeof file114},
-    {"styles/shell.css", file115, sizeof file115},
+    {"pages/access/client-settings.js", file25, sizeof file25},
+    {"pages/access/create-key.js", file26, sizeof file26},
+    {"pages/access/explain.js", file27, sizeof file27},
+    {"pages/access/index.js", file28, sizeof file28},
+    {"pages/access/key-policy.js", file29, sizeof file29},
+    {"pages/access/keys.js", file30, sizeof file30},
+    {"pages/access/parts.js", file31, sizeof file31},
+    {"pages/access/sections.js", file32, sizeof file32},
+    {"pages/access/tokens.js", file33, sizeof file33},
+    {"pages/access/users.js", file34, sizeof file34},
+    {"pages/buckets/cors.js", file35, sizeof file35},
+    {"pages/buckets/create.js", file36, sizeof file36},
+    {"pages/buckets/encryption.js", file37, sizeof file37},
+    {"pages/buckets/header.js", file38, sizeof file38},
+    {"pages/buckets/index.js", file39, sizeof file39},
+    {"pages/buckets/lifecycle-filter.js", file40, sizeof file40},
+    {"pages/buckets/lifecycle.js", file41, sizeof file41},
+    {"pages/buckets/list.js", file42, sizeof file42},
+    {"pages/buckets/markup.js", file43, sizeof file43},
+    {"pages/buckets/policy.js", file44, sizeof file44},
+    {"pages/buckets/protection.js", file45, sizeof file45},
+    {"pages/buckets/public-access.js", file46, sizeof file46},
+    {"pages/buckets/public-mark.js", file47, sizeof file47},
+    {"pages/buckets/reachable.js", file48, sizeof file48},
+    {"pages/buckets/rule-list.js", file49, sizeof file49},
+    {"pages/buckets/sections.js", file50, sizeof file50},
+    {"pages/buckets/settings-api.js", file51, sizeof file51},
+    {"pages/buckets/tags.js", file52, sizeof file52},
+    {"pages/buckets/usage.js", file53, sizeof file53},
+    {"pages/iam/api.js", file54, sizeof file54},
+    {"pages/iam/index.js", file55, sizeof file55},
+    {"pages/iam/parts.js", file56, sizeof file56},
+    {"pages/iam/policy.js", file57, sizeof file57},
+    {"pages/iam/principals.js", file58, sizeof file58},
+    {"pages/iam/provider.js", file59, sizeof file59},
+    {"pages/iam/template.js", file60, sizeof file60},
+    {"pages/objects/collection.js", file61, sizeof file61},
+    {"pages/objects/copy.js", file62, sizeof file62},
+    {"pages/objects/delete.js", file63, sizeof file63},
+    {"pages/objects/denied.js", file64, sizeof file64},
+    {"pages/objects/details.js", file65, sizeof file65},
+    {"pages/objects/folder-content.js", file66, sizeof file66},
+    {"pages/objects/folder-table.js", file67, sizeof file67},
+    {"pages/objects/folder.js", file68, sizeof file68},
+    {"pages/objects/head.js", file69, sizeof file69},
+    {"pages/objects/index.js", file70, sizeof file70},
+    {"pages/objects/links.js", file71, sizeof file71},
+    {"pages/objects/listing.js", file72, sizeof file72},
+    {"pages/objects/lock.js", file73, sizeof file73},
+    {"pages/objects/media.js", file74, sizeof file74},
+    {"pages/objects/multipart.js", file75, sizeof file75},
+    {"pages/objects/needs.js", file76, sizeof file76},
+    {"pages/objects/object.js", file77, sizeof file77},
+    {"pages/objects/pager.js", file78, sizeof file78},
+    {"pages/objects/pairs.js", file79, sizeof file79},
+    {"pages/objects/paths.js", file80, sizeof file80},
+    {"pages/objects/preview.js", file81, sizeof file81},
+    {"pages/objects/public-url.js", file82, sizeof file82},
+    {"pages/objects/restore.js", file83, sizeof file83},
+    {"pages/objects/retention.js", file84, sizeof file84},
+    {"pages/objects/scan.js", file85, sizeof file85},
+    {"pages/objects/search.js", file86, sizeof file86},
+    {"pages/objects/size.js", file87, sizeof file87},
+    {"pages/objects/sorting.js", file88, sizeof file88},
+    {"pages/objects/tags.js", file89, sizeof file89},
+    {"pages/objects/upload/panel.js", file90, sizeof file90},
+    {"pages/objects/upload/pick.js", file91, sizeof file91},
+    {"pages/objects/upload/put.js", file92, sizeof file92},
+    {"pages/objects/upload/queue.js", file93, sizeof file93},
+    {"pages/objects/upload/transfer.js", file94, sizeof file94},
+    {"pages/objects/versions.js", file95, sizeof file95},
+    {"pages/objects/zip/archive.js", file96, sizeof file96},
+    {"pages/objects/zip/download.js", file97, sizeof file97},
+    {"pages/objects/zip/names.js", file98, sizeof file98},
+    {"pages/objects/zip/sinks.js", file99, sizeof file99},
+    {"pages/objects/zip/writer.js", file100, sizeof file100},
+    {"pages/operations/backups.js", file101, sizeof file101},
+    {"pages/operations/delivery.js", file102, sizeof file102},
+    {"pages/operations/fsck.js", file103, sizeof file103},
+    {"pages/operations/index.js", file104, sizeof file104},
+    {"pages/operations/live.js", file105, sizeof file105},
+    {"pages/operations/migration.js", file106, sizeof file106},
+    {"pages/operations/nodes.js", file107, sizeof file107},
+    {"pages/operations/scrub.js", file108, sizeof file108},
+    {"pages/operations/upgrade.js", file109, sizeof file109},
+    {"pages/overview/chart.js", file110, sizeof file110},
+    {"pages/overview/health.js", file111, sizeof file111},
+    {"pages/overview/index.js", file112, sizeof file112},
+    {"pages/overview/machine.js", file113, sizeof file113},
+    {"pages/overview/maintenance.js", file114, sizeof file114},
+    {"pages/overview/nodes.js", file115, sizeof file115},
+    {"pages/overview/rates.js", file116, sizeof file116},
+    {"pages/overview/redundancy.js", file117, sizeof file117},
+    {"pages/overview/refresh.js", file118, sizeof file118},
+    {"pages/overview/traffic.js", file119, sizeof file119},
+    {"pages/sign-in/authenticate.js", file120, sizeof file120},
+    {"pages/sign-in/index.js", file121, sizeof file121},
+    {"pages/sign-in/sso.js", file122, sizeof file122},
+    {"pages/undo/buckets.js", file123, sizeof file123},
+    {"pages/undo/index.js", file124, sizeof file124},
+    {"pages/undo/removed.js", file125, sizeof file125},
+    {"pages/undo/report.js", file126, sizeof file126},
+    {"pages/undo/run.js", file127, sizeof file127},
+    {"pages/undo/times.js", file128, sizeof file128},
+    {"styles/access.css", file129, sizeof file129},
+    {"styles/base.css", file130, sizeof file130},
+    {"styles/buckets.css", file131, sizeof file131},
+    {"styles/components.css", file132, sizeof file132},
+    {"styles/controls.css", file133, sizeof file133},
+    {"styles/objects.css", file134, sizeof file134},
+    {"styles/overview.css", file135, sizeof file135},
+    {"styles/shell.css", file136, sizeof file136},
 };
 
 const dst_console_asset *dst_console_assets(size_t *count) {

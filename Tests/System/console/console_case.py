@@ -38,6 +38,7 @@ FLAGS = [
 # For DST_CONSOLE_ASSETS only: a copy of ConsoleSite.policy.
 POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; "
+    "media-src 'self'; frame-src blob:; "
     "connect-src 'self'; worker-src 'none'; base-uri 'none'; form-action 'none'; "
     "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types xml, "
     "script-src http://*:*/-/console/ https://*:*/-/console/; "

@@ -302,7 +302,7 @@ class BucketsTests(FormCase):
         allow = {"Effect": "Allow", "Action": ["s3:ListBucket", "s3:GetBucketVersioning"], "Resource": "*"}
         narrow = self.admin("POST", "/users/dstorage/keys", {"label": "", "policy": json.dumps({"Statement": allow})})
         self.sign_in(narrow["id"], narrow["secret"])
-        self.press("Open a bucket")
+        self.press("Open by name")
         self.control("Bucket").last.fill(others)
         self.save()
         self.page.get_by_role("link", name="Settings").click()

@@ -2,7 +2,7 @@
 
 from playwright.sync_api import expect
 
-from console_case import CONSOLE, TIMEOUT_MILLISECONDS, ConsoleCase, shared_browser
+from console_case import CONSOLE, POLICY, TIMEOUT_MILLISECONDS, ConsoleCase, shared_browser
 
 SCRIPT = "document.documentElement.setAttribute('data-ran', 'yes')"
 PAGE = f"<!doctype html><p>stored</p><script>{SCRIPT}</script>"
@@ -11,6 +11,7 @@ PIXEL = bytes.fromhex("47494638396101000100800000000000ffffff2c00000000010001000
 LOADERS = {
     "script": "import(url).catch(() => {})",
     "style": "document.head.append(Object.assign(document.createElement('link'), {rel: 'stylesheet', href: url}))",
+    "frame": "document.body.append(Object.assign(document.createElement('iframe'), {src: url}))",
 }
 
 
@@ -44,16 +45,20 @@ class Isolation(ConsoleCase):
                 seen = self.page.evaluate("[origin, document.documentElement.getAttribute('data-ran')]")
                 self.assertEqual(seen, ["null", None])
 
+    def test_the_other_tests_copy_the_policy_of_the_binary(self):
+        self.assertEqual(self.page.goto(self.url).headers["content-security-policy"], POLICY)
+
     def test_stored_images_are_shown(self):
         self.page.goto(self.store("pixel", PIXEL, "image/gif"))
         expect(self.page.locator("img")).to_have_js_property("naturalWidth", 1)
 
-    def test_the_console_cannot_load_a_stored_script_style_or_worker(self):
+    def test_the_console_cannot_load_a_stored_script_style_frame_or_worker(self):
         self.page.goto(self.url)
         expect(self.page.get_by_label("Access key ID")).to_be_visible()
         urls = {
             "script": self.store("x.js", SCRIPT, "text/javascript"),
             "style": self.store("x.css", "p {}", "text/css"),
+            "frame": self.store("x.html", PAGE, "text/html"),
         }
         for kind, load in LOADERS.items():
             directive = self.page.evaluate(
@@ -64,7 +69,7 @@ class Isolation(ConsoleCase):
                 }})""",
                 urls[kind],
             )
-            self.assertEqual(directive, f"{kind}-src-elem")
+            self.assertEqual(directive, "frame-src" if kind == "frame" else f"{kind}-src-elem")
         outcome = self.page.evaluate(
             "(url) => navigator.serviceWorker.register(url).then(() => 'registered', (error) => error.name)",
             urls["script"],

@@ -3,6 +3,7 @@
 import hashlib
 import hmac
 import zlib
+from pathlib import Path
 
 from console_case import CONSOLE, ConsoleCase
 
@@ -30,6 +31,12 @@ class Library(ConsoleCase):
             texts,
         )
         self.assertEqual(found, [zlib.crc32(one, 7) for one in data])
+
+    def test_no_message_cites_a_file_of_the_manual(self):
+        """The image and the packages do not have those files."""
+        files = list((Path(__file__).resolve().parents[3] / "Sources/Server/CConsole/Assets").rglob("*.js"))
+        self.assertTrue(files)
+        self.assertEqual([file.name for file in files if "docs/" in file.read_text()], [])
 
     def test_a_key_never_addresses_another_object(self):
         bucket = self.bucket()

@@ -5,18 +5,16 @@ import datetime
 import gzip
 import json
 import os
-import tempfile
 import urllib.request
 import zlib
 from collections import Counter
-from pathlib import Path
-from urllib.parse import parse_qs, quote, urlsplit
+from urllib.parse import parse_qs, urlsplit
 
 import pytest
 from playwright.sync_api import expect
 
 from cluster import wait_until
-from console_case import ConsoleCase
+from objects_case import ObjectsCase
 
 MIB = 1 << 20
 PNG = base64.b64decode(
@@ -28,67 +26,6 @@ SVG = f'<svg xmlns="http://www.w3.org/2000/svg" width="7" height="7">{SCRIPT}</s
 
 def crc32(content):
     return base64.b64encode(zlib.crc32(content).to_bytes(4, "big")).decode()
-
-
-class ObjectsCase(ConsoleCase):
-    def setUp(self):
-        super().setUp()
-        self.name = self.bucket()
-        self.files = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.dialog = self.page.get_by_role("dialog")
-        self.uploads = self.page.get_by_role("region", name="Uploads")
-        self.names = self.page.locator(".entry a")
-
-    def put(self, key, body=b"x", **options):
-        return self.s3.put_object(Bucket=self.name, Key=key, Body=body, **options)
-
-    def get(self, key):
-        return self.s3.get_object(Bucket=self.name, Key=key)["Body"].read()
-
-    def head(self, key):
-        return self.s3.head_object(Bucket=self.name, Key=key, ChecksumMode="ENABLED")
-
-    def keys(self):
-        listed = self.s3.list_objects_v2(Bucket=self.name).get("Contents", [])
-        return [entry["Key"] for entry in listed]
-
-    def open_uploads(self):
-        return self.s3.list_multipart_uploads(Bucket=self.name).get("Uploads", [])
-
-    def browse(self, **query):
-        search = "&".join(f"{name}={quote(value)}" for name, value in query.items())
-        self.open(f"#/buckets/{self.name}/objects?{search}")
-
-    def press(self, name, within=None):
-        (within or self.page).get_by_role("button", name=name, exact=True).click()
-
-    def confirm(self, name):
-        self.press(name, self.dialog)
-        expect(self.dialog).to_have_count(0)
-
-    def file(self, path, content):
-        target = self.files / path
-        target.parent.mkdir(parents=True, exist_ok=True)
-        target.write_bytes(content)
-        return target
-
-    def choose(self, paths, button="Upload files"):
-        with self.page.expect_file_chooser() as chooser:
-            self.press(button)
-        chooser.value.set_files(paths)
-
-    def download(self, button="Download"):
-        """The file's name and content."""
-        with self.page.expect_download() as started:
-            self.press(button)
-        return started.value.suggested_filename, Path(started.value.path()).read_bytes()
-
-    def intercept_parts(self, handler):
-        """Calls `handler(route, part_number)` for each UploadPart."""
-        self.page.route(
-            lambda url: "partNumber=" in url,
-            lambda route: handler(route, int(parse_qs(urlsplit(route.request.url).query)["partNumber"][0])),
-        )
 
 
 class UploadTests(ObjectsCase):

@@ -10,6 +10,8 @@ from playwright.sync_api import expect
 from console_case import FormCase
 
 NAMES = "(buttons) => buttons.map((button) => button.ariaLabel ?? button.textContent)"
+ALWAYS = re.compile("Refresh|Show them|Sort by .*|Size of .*|Folder size")
+FULL_FOLDER = ("New folder", "Upload folder", "Upload files", "Download folder", "Download a", "Share a", "Delete a")
 
 
 def allow(actions, resource="*", **fields):
@@ -37,18 +39,20 @@ class Permissions(FormCase):
         self.sign_in(key["id"], key["secret"])
 
     def assert_buttons(self, route, *names):
-        """The loaded page has exactly these, beside Refresh and the switch for denied actions."""
+        """The loaded page has exactly these, beside those that only list and the switch for denied actions."""
         self.open(f"#/buckets/{self.name}/{route}" if route else "#/buckets")
         expect(self.main.get_by_role("heading", level=1)).to_be_visible()
         expect(self.main.locator(".loading")).to_have_count(0)
         found = self.main.get_by_role("button").evaluate_all(NAMES)
-        self.assertCountEqual(set(found) - {"Refresh", "Show them"}, names)
+        self.assertCountEqual({name for name in found if not ALWAYS.fullmatch(name)}, names)
 
     def test_read_only_key(self):
         self.sign_in_to_bucket("--read-only")
-        self.assert_buttons("", "Open by name", "Open a bucket")
-        self.assert_buttons("objects", "Download top", "Share top")
-        expect(self.page.locator("table input, .drop-zone")).to_have_count(0)
+        self.assert_buttons("", "Open by name")
+        self.assert_buttons("objects", "Download folder", "Download team/", "Download top", "Share top")
+        expect(self.page.locator(".drop-zone")).to_have_count(0)
+        self.control("Select all on this page").check()
+        expect(self.page.locator(".folder-footer").get_by_role("button")).to_have_text(["Download selected"])
         self.assert_accessible()
         self.assert_fits_phone()
         downloads = [f"Download version {version}" for version in self.versions[:2]]
@@ -60,9 +64,9 @@ class Permissions(FormCase):
 
     def test_key_for_a_prefix(self):
         self.sign_in_to_bucket("--prefix", "team/")
+        self.assert_buttons("", "Open by name", "Open a bucket")
         self.assert_buttons("objects")
-        self.assert_buttons(
-            "objects?prefix=team/", "New folder", "Upload folder", "Upload files", "Download a", "Share a", "Delete a")
+        self.assert_buttons("objects?prefix=team/", *FULL_FOLDER)
 
     def test_user_under_a_bucket_policy(self):
         self.admin("POST", "/users", {"name": "visitor"})
@@ -74,7 +78,7 @@ class Permissions(FormCase):
         self.s3.put_bucket_policy(Bucket=self.name, Policy=json.dumps({"Statement": statements}))
         self.sign_in(key["id"], key["secret"])
         self.assert_buttons("", "Open by name", "Create bucket")
-        self.assert_buttons("objects", "Delete team/")
+        self.assert_buttons("objects", "Download team/", "Delete team/")
         expect(self.control("Show deleted")).to_be_hidden()
         self.assert_buttons("objects?key=team/a", "Download", "Share", "Delete")
         expect(self.main.get_by_role("heading", level=2)).to_have_text(["Preview", "Details", "Metadata"])
@@ -110,8 +114,7 @@ class Permissions(FormCase):
         denial = "<Error><Code>AccessDenied</Code><Message>The admin API takes the root key only.</Message></Error>"
         self.page.route("**/v1/permissions", lambda route: route.fulfill(status=403, body=denial))
         self.sign_in_to_bucket("--read-only")
-        self.assert_buttons(
-            "objects?prefix=team/", "New folder", "Upload folder", "Upload files", "Download a", "Share a", "Delete a")
+        self.assert_buttons("objects?prefix=team/", *FULL_FOLDER)
 
     def test_temporary_credentials(self):
         parent = self.admin("POST", "/keys", {"label": ""})
@@ -125,7 +128,7 @@ class Permissions(FormCase):
         self.expect_error("Session token", "does not belong to the key")
         self.control("Session token").fill(issued["SessionToken"])
         self.sign_in(issued["AccessKeyId"], issued["SecretAccessKey"])
-        self.assert_buttons("objects", "Download top", "Share top")
+        self.assert_buttons("objects", "Download folder", "Download team/", "Download top", "Share top")
         with self.page.expect_download() as started:
             self.press("Download top")
         self.assertEqual(Path(started.value.path()).read_bytes(), b"text")

@@ -11,9 +11,11 @@ enum ConsoleSite {
 
     /// Two content security policies, both of which a browser enforces. The first admits only this
     /// origin. That alone would admit stored objects, so the second admits only this path, without
-    /// trusting `Host`.
+    /// trusting `Host`. Audio and video run no scripts, so they may be stored objects. A frame may
+    /// not: it holds only the copy of a PDF that the console has made and given that type.
     static let policy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; "
+        + "media-src 'self'; frame-src blob:; "
         + "connect-src 'self'; worker-src 'none'; base-uri 'none'; form-action 'none'; "
         + "frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types xml, "
         + "script-src http://*:*/-/console/ https://*:*/-/console/; "

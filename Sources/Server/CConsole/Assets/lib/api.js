@@ -107,6 +107,11 @@ export function presign({bucket, key, query = {}, seconds}) {
 	return signUrl(session(), {path: s3Path(bucket, key), query, seconds})
 }
 
+/** @type {(address: Address) => string} A URL without a signature. */
+export function plainUrl({bucket, key, version}) {
+	return location.origin + s3Path(bucket, key) + (version ? `?versionId=${uriEncode(version)}` : '')
+}
+
 /**
  * @param {string} method
  * @param {string} path Below `/-/admin/v1`, with its segments percent-encoded.

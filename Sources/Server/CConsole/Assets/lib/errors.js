@@ -1,8 +1,12 @@
 // Failed requests, with what happened and what to do about it.
 
+import {isAdministrator} from './session.js'
 import {childText, parseXml} from './xml.js'
 
 const RETRY = 'Try again. If it keeps failing, run "dstnode status" and read the gateway\'s log.'
+const DENIED_ADMINISTRATOR =
+	"Admin rights do not override a bucket's owner, a policy or a lock. Find the rule under " +
+	'Access, Explain.'
 
 /** @type {Strings} */
 const REMEDIES = {
@@ -49,7 +53,9 @@ export class ApiError extends Error {
 		this.name = 'ApiError'
 		this.status = status
 		this.code = code
-		this.remedy = remedy ?? REMEDIES[code] ?? (status >= 500 ? RETRY : '')
+		const usual =
+			code === 'AccessDenied' && isAdministrator() ? DENIED_ADMINISTRATOR : REMEDIES[code]
+		this.remedy = remedy ?? usual ?? (status >= 500 ? RETRY : '')
 		/** @type {Element | undefined} The error document, for its further fields. */
 		this.document = undefined
 	}

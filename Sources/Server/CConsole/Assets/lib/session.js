@@ -63,6 +63,11 @@ export function can(action = 'admin:Administer') {
 	return caller?.actions.includes(action) ?? isAdmin
 }
 
+/** @returns {boolean} Unlike `can()`, it may be called while signed out. */
+export function isAdministrator() {
+	return current?.caller?.actions.includes('admin:Administer') ?? false
+}
+
 /**
  * For work that outlives a page, such as uploads.
  * @returns {AbortSignal} Aborted when the sign-in ends; the reason's message is an `EndReason`.

@@ -10,6 +10,7 @@ import {
 	h,
 	hasCode,
 	InputError,
+	link,
 	muted,
 	notice,
 	select,
@@ -20,6 +21,7 @@ import {
 } from '../../lib/index.js'
 import {bucketNameOf} from '../buckets/create.js'
 import {BUILT_IN_USER} from '../buckets/usage.js'
+import {newKeyFields} from './client-settings.js'
 import {bucketKeyPolicy} from './key-policy.js'
 import {expiryField, labelField, showOnce} from './parts.js'
 
@@ -45,6 +47,10 @@ async function ownerWarning(bucket, user) {
 	}
 }
 
+/** @type {(bucket: string, prefix?: string) => string} Where the key's holder can sign in. */
+const consoleLink = (bucket, prefix) =>
+	location.origin + location.pathname + link(['buckets', bucket, 'objects'], {prefix})
+
 function permissionFields() {
 	const scope = select(SCOPES)
 	const bucket = textInput()
@@ -60,7 +66,7 @@ function permissionFields() {
 		),
 		shownFor(scope, ['custom'], field('Policy JSON', editor, 'Without Principal.'))
 	]
-	/** @returns {{policy?: string, bucket?: string}} */
+	/** @returns {{policy?: string, bucket?: string, prefix?: string}} */
 	const read = () => {
 		if (scope.value === 'full') return {}
 		if (scope.value === 'custom') {
@@ -70,7 +76,8 @@ function permissionFields() {
 		const name = bucketNameOf(bucket)
 		if (new TextEncoder().encode(prefix.value).length > 1024)
 			throw new InputError(prefix, 'Use at most 1,024 bytes.')
-		return {policy: bucketKeyPolicy(name, prefix.value, scope.value === 'read'), bucket: name}
+		const policy = bucketKeyPolicy(name, prefix.value, scope.value === 'read')
+		return {policy, bucket: name, prefix: prefix.value}
 	}
 	return {fields, read, editor}
 }
@@ -97,7 +104,7 @@ export async function createKey(visit, preset = visit.query.get('user') ?? BUILT
 		const user = users.find(({name}) => name === userInput.value.trim())
 		if (!user)
 			throw new InputError(userInput, 'There is no such account. Create it under Accounts first.')
-		const {policy, bucket} = permissions.read()
+		const {policy, bucket, prefix} = permissions.read()
 		const body = {label: label.read(), expiresSeconds: expiry.read(), policy}
 		const warning = bucket && (await ownerWarning(bucket, user.name))
 		// Only this route works before an upgrade is finalized, and only the other takes a policy.
@@ -106,8 +113,8 @@ export async function createKey(visit, preset = visit.query.get('user') ?? BUILT
 			admin('POST', isPlain ? '/keys' : `/users/${encodeURIComponent(user.name)}/keys`, {body})
 		const key = await (policy && !bucket ? submitPolicy(permissions.editor, send) : send())
 		result = [
-			copyField('Access key ID', key.id),
-			copyField('Secret key', key.secret),
+			newKeyFields(key.id, key.secret),
+			bucket && copyField('Console link', consoleLink(bucket, prefix)),
 			key.expiresMilliseconds && muted('p', `It expires on ${dateTime(key.expiresMilliseconds)}.`),
 			warning && notice('info', null, warning),
 			!user.isEnabled && notice('info', null, 'The key works once its account is enabled.')

@@ -24,6 +24,7 @@ import {protectionCards} from './protection.js'
 import {accessSettings} from './public-access.js'
 import {ruleList} from './rule-list.js'
 import {readSections} from './sections.js'
+import {bucketTagsCard} from './tags.js'
 import {usageSection} from './usage.js'
 
 /** @type {Strings} */
@@ -85,6 +86,7 @@ function generalSettings(scope) {
 		can('admin:ListBuckets') && usageSection(scope),
 		protectionCards(scope),
 		encryptionCard(scope),
+		bucketTagsCard(scope),
 		scope.may.DeleteBucket &&
 			card(
 				{

@@ -30,10 +30,11 @@ import {
 } from '../../lib/index.js'
 import {createBucket, openBucket} from './create.js'
 import {publicMark} from './public-mark.js'
+import {reachableBuckets} from './reachable.js'
 import {hasSettings} from './sections.js'
 import {BUILT_IN_USER, quotaShare} from './usage.js'
 
-/** @typedef {{name: string, created: number, usage?: Usage}} Bucket */
+/** @typedef {{name: string, created: number, usage?: Usage, prefix?: string}} Bucket */
 /** @typedef {{buckets: Bucket[], next?: string}} Listing */
 
 const CREATION = ['CreateBucket', 'PutBucketVersioning', 'PutBucketObjectLockConfiguration']
@@ -108,13 +109,17 @@ function lazyCells(placeholder, produce) {
 }
 
 /** @param {Bucket} bucket */
-function nameCell({name, usage}) {
+function nameCell({name, usage, prefix = ''}) {
 	// Admin rights give no access to another account's objects.
 	const section = usage && usage.owner !== BUILT_IN_USER ? 'settings' : 'objects'
-	const href = link(['buckets', name, section])
+	const href = link(['buckets', name, section], {prefix})
 	return div(
 		'row',
-		span('bucket-name', icon('bucket'), h('a', {href}, userText(name))),
+		span(
+			'bucket-name',
+			icon('bucket'),
+			h('a', {href}, userText(prefix ? `${name}/${prefix}` : name))
+		),
 		usage?.versioning === 'enabled' && badge(usage.hasObjectLock ? 'Object lock' : 'Versioned'),
 		usage && quotaShare(usage) >= 1 && badge('Quota reached', 'warn')
 	)
@@ -188,6 +193,9 @@ export async function renderList(main, query, signal) {
 			return [next && notice('info', null, cut), bucketTable(buckets, signal)]
 		} catch (error) {
 			if (!hasCode(error, 'AccessDenied') || can('admin:ListBuckets')) throw error
+			const reachable = await reachableBuckets(signal)
+			const note = 'This key may not list all buckets. If one is missing, open it by name.'
+			if (reachable.length > 0) return [bucketTable(reachable, signal), muted('p', note)]
 			return emptyState(
 				'lock',
 				'This key cannot list buckets',

@@ -53,11 +53,11 @@ function parseExactly(text) {
 }
 
 /**
- * Adds statements to the editor's text, without saving it.
- * @param {string} bucket
  * @param {HTMLTextAreaElement} editor
+ * @returns {Record<string, unknown> | undefined} The policy to add statements to. If there is none,
+ *   the editor shows why.
  */
-async function addGrant(bucket, editor) {
+export function editablePolicy(editor) {
 	const policy = editor.value.trim() ? parseExactly(editor.value) : {Version: POLICY_VERSION}
 	if (!policy) {
 		fieldError(
@@ -65,8 +65,18 @@ async function addGrant(bucket, editor) {
 			'Nothing can be added without changing this text: it is not valid JSON, repeats a name, or has a number that would be rewritten.'
 		)
 		editor.focus()
-		return
 	}
+	return policy
+}
+
+/**
+ * Adds statements to the editor's text, without saving it.
+ * @param {string} bucket
+ * @param {HTMLTextAreaElement} editor
+ */
+async function addGrant(bucket, editor) {
+	const policy = editablePolicy(editor)
+	if (!policy) return
 	const grant = select(GRANTS)
 	const user = textInput({required: true})
 	const prefix = textInput({placeholder: 'public/'})

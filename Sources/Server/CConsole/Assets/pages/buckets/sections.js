@@ -6,7 +6,8 @@ const ACTIONS = `DeleteBucket GetBucketVersioning PutBucketVersioning PutBucketA
   GetBucketObjectLockConfiguration PutBucketObjectLockConfiguration GetBucketPolicyStatus
   GetBucketPolicy PutBucketPolicy DeleteBucketPolicy GetBucketPublicAccessBlock
   PutBucketPublicAccessBlock GetLifecycleConfiguration PutLifecycleConfiguration GetBucketCORS
-  PutBucketCORS GetEncryptionConfiguration PutEncryptionConfiguration`.split(/\s+/)
+  PutBucketCORS GetEncryptionConfiguration PutEncryptionConfiguration GetBucketTagging
+  PutBucketTagging`.split(/\s+/)
 
 /** @param {BucketVisit} visit */
 export async function readSections(visit) {
@@ -17,6 +18,7 @@ export async function readSections(visit) {
 			can('admin:ListBuckets') ||
 			seesProtection ||
 			may.GetEncryptionConfiguration ||
+			may.GetBucketTagging ||
 			may.DeleteBucket,
 		policy: may.GetBucketPolicy || may.GetBucketPolicyStatus || may.GetBucketPublicAccessBlock,
 		lifecycle: may.GetLifecycleConfiguration,

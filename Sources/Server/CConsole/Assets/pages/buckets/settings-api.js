@@ -7,6 +7,7 @@ const UNSET = new Set([
 	'NoSuchCORSConfiguration',
 	'NoSuchLifecycleConfiguration',
 	'NoSuchPublicAccessBlockConfiguration',
+	'NoSuchTagSet',
 	'ObjectLockConfigurationNotFoundError'
 ])
 

@@ -21,7 +21,7 @@ import {
 import {renderSections} from '../access/sections.js'
 import {BUILT_IN_USER} from '../buckets/usage.js'
 import {BUILT_IN, entities, iam, PROVIDER} from './api.js'
-import {ask, policyQuestion, required} from './parts.js'
+import {ask, policyQuestion, required, trustQuestion} from './parts.js'
 import {policyCards} from './policy.js'
 import {groupCards, roleCards, userCards} from './principals.js'
 import {providerCards} from './provider.js'
@@ -59,7 +59,7 @@ const KINDS = [
 		subtitle: 'A role gives temporary credentials to the callers that it trusts.',
 		questions: () => ({
 			RoleName: ['Name', required()],
-			AssumeRolePolicyDocument: policyQuestion('', 'Trust policy JSON')
+			AssumeRolePolicyDocument: trustQuestion('Trust policy JSON')
 		}),
 		cards: roleCards
 	},

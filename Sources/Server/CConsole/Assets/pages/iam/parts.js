@@ -16,14 +16,22 @@ import {
 	userText
 } from '../../lib/index.js'
 import {confirmChange, policyText} from '../access/parts.js'
+import {templateButton} from './template.js'
 
 export const required = (value = '') => textInput({value, required: true})
 
-/** @type {(encoded?: string, label?: string) => Questions[string]} IAM percent-encodes documents. */
-export const policyQuestion = (encoded = '', label = 'Policy JSON') => [
-	label,
+/** @type {(encoded: string) => HTMLTextAreaElement} IAM percent-encodes documents. */
+const policyEditor = encoded =>
 	codeInput(decodeURIComponent(encoded), 14, '{"Version": "2012-10-17", "Statement": [...]}')
-]
+
+/** @type {(encoded?: string) => Questions[string]} */
+export function policyQuestion(encoded = '') {
+	const editor = policyEditor(encoded)
+	return ['Policy JSON', editor, templateButton(editor)]
+}
+
+/** @type {(label: string, encoded?: string) => Questions[string]} No template fits such a policy. */
+export const trustQuestion = (label, encoded = '') => [label, policyEditor(encoded)]
 
 /** @param {string} encoded */
 export const showPolicy = encoded => policyText(decodeURIComponent(encoded))

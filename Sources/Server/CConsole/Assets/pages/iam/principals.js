@@ -2,7 +2,6 @@
 
 import {
 	badge,
-	copyField,
 	duration,
 	facts,
 	numberInput,
@@ -11,9 +10,10 @@ import {
 	textInput,
 	userText
 } from '../../lib/index.js'
+import {newKeyFields} from '../access/client-settings.js'
 import {showOnce} from '../access/parts.js'
 import {BUILT_IN, entities} from './api.js'
-import {ask, collection, editable, policyQuestion, showPolicy} from './parts.js'
+import {ask, collection, editable, policyQuestion, showPolicy, trustQuestion} from './parts.js'
 
 /** @type {(page: EntityPage, type: EntityType, action: string) => Collection['add']} */
 const choose =
@@ -105,11 +105,7 @@ export async function userCards(page) {
 		},
 		add: async () => {
 			const {AccessKey: key} = await call('CreateAccessKey')
-			showOnce(
-				'Access key created',
-				copyField('Access key ID', key.AccessKeyId),
-				copyField('Secret key', key.SecretAccessKey)
-			)
+			showOnce('Access key created', newKeyFields(key.AccessKeyId, key.SecretAccessKey))
 			await visit.reload()
 		},
 		remove: ({AccessKeyId}) => call('DeleteAccessKey', {AccessKeyId})
@@ -148,7 +144,7 @@ export async function roleCards(page) {
 			page,
 			'Trust policy',
 			showPolicy(trust),
-			() => ({PolicyDocument: policyQuestion(trust)}),
+			() => ({PolicyDocument: trustQuestion('Policy JSON', trust)}),
 			values => page.call('UpdateAssumeRolePolicy', values)
 		),
 		policies(page)

@@ -33,12 +33,20 @@ const CONSEQUENCES = {
 	Unknown: 'Unless the bucket keeps versions or has undo on, this cannot be undone.'
 }
 
+/** @type {(names: string[]) => HTMLElement} The first few, and the number of the others. */
+export function nameList(names) {
+	const items = names.slice(0, NAMES_SHOWN).map(name => h('li', null, userText(name)))
+	if (names.length > NAMES_SHOWN)
+		items.push(h('li', null, `and ${count(names.length - NAMES_SHOWN)} more`))
+	return h('ul', {class: 'doomed'}, items)
+}
+
 /**
  * Uses DeleteObjects also for one key, since a browser cannot put every key into a URL.
  * @type {(bucket: string, objects: {key: string, version?: string}[]) => Promise<Element[]>}
  * @returns The errors of the objects that remain.
  */
-async function deleteBatch(bucket, objects) {
+export async function deleteBatch(bucket, objects) {
 	if (objects.length === 0) return []
 	const items = objects.map(({key, version}) =>
 		xml('Object', xml('Key', key), version && xml('VersionId', version))
@@ -49,12 +57,13 @@ async function deleteBatch(bucket, objects) {
 
 /**
  * @param {Element[]} errors At least one.
+ * @param {'deleted' | 'restored'} verb
  * @param {string} [remedy]
  * @returns {ApiError}
  */
-function refusal([first, ...others], remedy) {
+export function refusal([first, ...others], verb, remedy) {
 	const subject = `“${childText(first, 'Key')}”${others.length > 0 ? ` and ${count(others.length)} more` : ''}`
-	const message = `${subject} could not be deleted: ${childText(first, 'Message')}`
+	const message = `${subject} could not be ${verb}: ${childText(first, 'Message')}`
 	return new ApiError(403, childText(first, 'Code') ?? '', message, remedy)
 }
 
@@ -78,7 +87,7 @@ export function confirmDelete(bucket, entries, versioning) {
 		)
 		deleted += batch.length - errors.length
 		if (deleted > 0) status.textContent = `${plural(deleted, 'object')} deleted so far.`
-		if (errors.length > 0) throw refusal(errors)
+		if (errors.length > 0) throw refusal(errors, 'deleted')
 	}
 	const action = async () => {
 		await remove(objects)
@@ -101,15 +110,12 @@ export function confirmDelete(bucket, entries, versioning) {
 		folders.length > 0 && plural(folders.length, 'folder'),
 		objects.length > 0 && plural(objects.length, 'object')
 	]
-	const names = entries.slice(0, NAMES_SHOWN).map(({key}) => h('li', null, userText(key)))
-	if (entries.length > NAMES_SHOWN)
-		names.push(h('li', null, `and ${count(entries.length - NAMES_SHOWN)} more`))
 	const text = [
 		p(
 			folders.length > 0 && 'Everything inside a folder is deleted with it. ',
 			CONSEQUENCES[versioning]
 		),
-		h('ul', {class: 'doomed'}, names),
+		nameList(entries.map(({key}) => key)),
 		status
 	]
 	const title = `Delete ${subject.filter(Boolean).join(' and ')}?`
@@ -132,7 +138,7 @@ export function confirmDeleteVersion(bucket, entry) {
 		const errors = await deleteBatch(bucket, [entry])
 		const remedy =
 			'Deleting a version needs its own permission, and no retention or legal hold on it.'
-		if (errors.length > 0) throw refusal(errors, remedy)
+		if (errors.length > 0) throw refusal(errors, 'deleted', remedy)
 	}
 	const isMarker = entry.kind === 'marker'
 	const text = [

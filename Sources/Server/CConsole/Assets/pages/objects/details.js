@@ -4,7 +4,6 @@ import {
 	ApiError,
 	badge,
 	button,
-	bytes,
 	card,
 	children,
 	childText,
@@ -16,7 +15,6 @@ import {
 	icon,
 	muted,
 	notice,
-	plural,
 	replace,
 	s3Xml,
 	span,
@@ -27,6 +25,8 @@ import {
 import {attributesOf, copyOntoKey} from './copy.js'
 import {encodeWords, KMS_KEY, METADATA_PREFIX, userMetadata} from './head.js'
 import {pairEditor, pairList} from './pairs.js'
+import {publicUrl} from './public-url.js'
+import {exactBytes} from './size.js'
 
 const EDITED_HEADERS = {'content-type': 'Content type', 'cache-control': 'Cache control'}
 const METADATA_MAX = 100
@@ -71,11 +71,10 @@ export function detailsCard(address, head, signal) {
 	const date = value => dateTime(Date.parse(value))
 	const acl = h('span', null, '…')
 	void describeAcl(address, signal).then(result => replace(acl, result))
-	const mode = head.get('x-amz-object-lock-mode')?.toLowerCase()
 	return card(
 		{title: 'Details'},
 		facts([
-			['Size', size < 1024 ? plural(size, 'byte') : `${bytes(size)} (${plural(size, 'byte')})`],
+			['Size', exactBytes(size)],
 			fact('Modified', 'last-modified', date),
 			fact('ETag', 'etag'),
 			...[...head.keys()]
@@ -84,16 +83,11 @@ export function detailsCard(address, head, signal) {
 			fact('Version', 'x-amz-version-id'),
 			fact('KMS key', KMS_KEY),
 			['ACL', acl],
-			fact(
-				'Locked until',
-				'x-amz-object-lock-retain-until-date',
-				value => `${date(value)} (${mode})`
-			),
-			fact('Legal hold', 'x-amz-object-lock-legal-hold', value => (value === 'ON' ? 'On' : 'Off')),
 			fact('Expires', 'x-amz-expiration', value =>
 				date(/expiry-date="(.*?)"/.exec(value)?.[1] ?? '')
 			)
-		])
+		]),
+		publicUrl(address, head, signal)
 	)
 }
 

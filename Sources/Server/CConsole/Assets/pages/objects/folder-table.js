@@ -20,8 +20,14 @@ import {
 import {confirmDelete} from './delete.js'
 import {download, share} from './links.js'
 import {folderLink, objectLink} from './paths.js'
+import {confirmRestoreDeleted} from './restore.js'
+import {showSize} from './size.js'
+import {sortHeading} from './sorting.js'
+import {downloadZip} from './zip/download.js'
 
 /** @typedef {Entry & {may: {read: boolean, remove: boolean}}} Row */
+/** @typedef {{allows: (row: Row) => boolean, run: (rows: Row[]) => unknown}} Action */
+/** @typedef {Record<'restore' | 'download' | 'remove', Action>} Actions */
 
 const IMAGE_NAME = /\.(avif|bmp|gif|jpe?g|png|svg|webp)$/i
 
@@ -33,9 +39,9 @@ const nameOf = ({prefix}, {key}) => key.slice(prefix.length) || '(folder object)
 
 /** @type {(folder: Folder, entry: Row) => HTMLElement} */
 function nameCell(folder, entry) {
-	const {bucket} = folder
 	const {kind, key} = entry
-	const href = kind === 'folder' ? folderLink(bucket, key) : objectLink({bucket, key})
+	const href =
+		kind === 'folder' ? folderLink({...folder, prefix: key}) : objectLink({...folder, key})
 	const symbol = kind === 'folder' ? 'folder' : IMAGE_NAME.test(key) ? 'image' : 'file'
 	return div(
 		`entry is-${kind}`,
@@ -46,45 +52,87 @@ function nameCell(folder, entry) {
 }
 
 /**
- * @param {Folder} folder
- * @param {Row} entry
- * @param {(entries: Row[]) => Promise<void>} remove
- * @returns {HTMLElement | null}
+ * What can be done with one row or several.
+ * @type {(page: FolderPage, reload: Reload) => Actions}
  */
-function rowActions(folder, entry, remove) {
-	if (entry.kind === 'marker') return null
-	const address = {bucket: folder.bucket, key: entry.key}
+function actionsOf(page, reload) {
+	const folder = page.folder()
+	/** @type {(rows: Row[]) => Row[]} */
+	const existing = rows => rows.filter(({kind}) => kind !== 'marker')
+	/** @type {(rows: Row[], change: Promise<boolean>) => Promise<void>} */
+	const apply = async (rows, change) => {
+		if (await change) for (const row of rows) page.selected.delete(idOf(row))
+		// A change that failed or was cancelled may have reached some objects.
+		await reload()
+	}
+	return {
+		restore: {
+			allows: ({kind}) => kind !== 'object' && !!folder.withDeleted && page.may.restore,
+			run: rows => {
+				const deleted = rows.filter(({kind}) => kind !== 'object')
+				return apply(rows, confirmRestoreDeleted(folder.bucket, deleted))
+			}
+		},
+		download: {
+			allows: ({kind, may}) => kind !== 'marker' && may.read,
+			run: rows =>
+				rows.length === 1 && rows[0].kind === 'object'
+					? download({bucket: folder.bucket, key: rows[0].key})
+					: downloadZip(folder, existing(rows))
+		},
+		remove: {
+			allows: ({kind, may}) => kind !== 'marker' && may.remove,
+			run: async rows =>
+				apply(rows, confirmDelete(folder.bucket, existing(rows), await page.versioning))
+		}
+	}
+}
+
+/** @type {(page: FolderPage, entry: Row, actions: Actions) => HTMLElement} */
+function rowActions(page, entry, {restore, download, remove}) {
+	const folder = page.folder()
+	const {kind, key} = entry
 	/** @type {(label: string, icon: string, onclick: () => unknown) => HTMLElement} */
 	const action = (label, icon, onclick) => rowAction(label, icon, nameOf(folder, entry), onclick)
 	return div(
 		'actions',
-		entry.kind === 'object' &&
-			entry.may.read && [
-				action('Download', 'download', () => download(address)),
-				action('Share', 'link', () => share(address))
-			],
-		entry.may.remove && action('Delete', 'trash', () => remove([entry]))
+		restore.allows(entry) && action('Restore', 'history', () => restore.run([entry])),
+		download.allows(entry) && action('Download', 'download', () => download.run([entry])),
+		kind === 'folder' && action('Size of', 'sum', () => showSize({...folder, prefix: key})),
+		kind === 'object' &&
+			entry.may.read &&
+			action('Share', 'link', () => share({bucket: folder.bucket, key})),
+		remove.allows(entry) && action('Delete', 'trash', () => remove.run([entry]))
 	)
 }
 
+/** @type {(chosen: Row[], actions: Actions) => Child} */
+function selectionActions(chosen, {restore, download, remove}) {
+	/** @type {(label: string, action: Action, kind?: 'danger') => Child} */
+	const offer = (label, {allows, run}, kind) =>
+		chosen.some(allows) && button(label, {kind, small: true, onclick: () => run(chosen)})
+	return [
+		`${count(chosen.length)} selected`,
+		offer('Download selected', download),
+		offer('Restore selected', restore),
+		offer('Delete selected', remove, 'danger')
+	]
+}
+
 /**
- * @param {{folder: Folder, entries: Row[], selected: Set<string>, pages: HTMLElement | null,
- *   versioning: Promise<Versioning>, reload: Reload}} options
- *   `selected` outlives the table, so that a refresh keeps the selection.
+ * @param {FolderPage} page
+ * @param {{entries: Row[], pages: HTMLElement | null, total?: number, reload: Reload}} options
+ *   `total` counts the rows of all pages, if they are known.
  * @returns {HTMLElement[]}
  */
-export function folderTable({folder, entries, selected, pages, versioning, reload}) {
-	/** @param {Row[]} doomed */
-	const remove = async doomed => {
-		const isDone = await confirmDelete(folder.bucket, doomed, await versioning)
-		if (isDone) for (const entry of doomed) selected.delete(idOf(entry))
-		// A deletion that failed or was cancelled may have removed some objects.
-		await reload()
-	}
+export function folderTable(page, {entries, pages, total, reload}) {
+	const {selected, view} = page
+	const folder = page.folder()
+	const actions = actionsOf(page, reload)
 	const summary = div('row')
 	const footer = div('row folder-footer', summary, pages)
 	const all = h('input', {type: 'checkbox', 'aria-label': 'Select all on this page'})
-	const selectable = entries.filter(({kind, may}) => kind !== 'marker' && may.remove)
+	const selectable = entries.filter(row => Object.values(actions).some(({allows}) => allows(row)))
 	const boxes = new Map(
 		selectable.map(entry => {
 			const box = h('input', {
@@ -95,6 +143,7 @@ export function folderTable({folder, entries, selected, pages, versioning, reloa
 			return [entry, box]
 		})
 	)
+	const extent = pages ? ` on this page${total ? `, of ${count(total)}` : ''}` : ''
 	/** @type {(changed: Row[], isOn: boolean) => void} */
 	const select = (changed, isOn) => {
 		for (const entry of changed) selected[isOn ? 'add' : 'delete'](idOf(entry))
@@ -103,32 +152,33 @@ export function folderTable({folder, entries, selected, pages, versioning, reloa
 		all.checked = chosen.length > 0 && chosen.length === selectable.length
 		all.indeterminate = chosen.length > 0 && !all.checked
 		footer.classList.toggle('has-selection', chosen.length > 0)
-		const onclick = () => remove(chosen)
 		replace(
 			summary,
 			chosen.length === 0
-				? muted('span', `${plural(entries.length, 'item')}${pages ? ' on this page' : ''}`)
-				: [
-						`${count(chosen.length)} selected`,
-						button('Delete selected', {kind: 'danger', small: true, onclick})
-					]
+				? muted('span', plural(entries.length, 'item') + extent)
+				: selectionActions(chosen, actions)
 		)
 	}
 	all.addEventListener('change', () => select(selectable, all.checked))
 	select([], false)
 
+	/** @param {'name' | 'size' | 'modified'} field */
+	const heading = field => sortHeading(field, view.sort, sort => page.show({sort}))
 	/** @type {Column<Row>[]} */
 	const columns = [
 		[all, entry => boxes.get(entry)],
-		['Name', entry => nameCell(folder, entry)],
-		['Size', ({kind, size}) => kind === 'object' && bytes(size), 'numeric'],
+		[heading('name'), entry => nameCell(folder, entry)],
+		[heading('size'), ({kind, size}) => kind === 'object' && bytes(size), 'numeric'],
 		[
-			'Modified',
+			heading('modified'),
 			({kind, modified}) => kind !== 'folder' && dateTime(modified),
 			'numeric secondary'
 		],
-		['', entry => rowActions(folder, entry, remove), 'secondary']
+		['', entry => rowActions(page, entry, actions), 'secondary']
 	]
 	if (selectable.length === 0) columns.shift()
-	return [table({caption: 'Objects', columns, rows: entries}), footer]
+	const frame = table({caption: 'Objects', columns, rows: entries})
+	const sorter = frame.querySelector('[data-order]')
+	sorter?.parentElement?.setAttribute('aria-sort', sorter.getAttribute('data-order') ?? 'none')
+	return [frame, footer]
 }

@@ -2,6 +2,7 @@
 
 import {renderFolder} from './folder.js'
 import {renderObject} from './object.js'
+import {parseSort} from './sorting.js'
 import {showUploads} from './upload/panel.js'
 
 /**
@@ -11,12 +12,17 @@ import {showUploads} from './upload/panel.js'
 export async function render(main, {parts, query, signal}) {
 	const bucket = parts[1]
 	const key = query.get('key')
+	const withDeleted = query.get('deleted') === '1'
 	showUploads()
 	if (key) {
-		renderObject(main, {bucket, key, version: query.get('version') ?? undefined}, signal)
+		const version = query.get('version') ?? undefined
+		renderObject(main, {bucket, key, version, withDeleted}, signal)
 	} else {
 		const path = query.get('prefix') ?? ''
 		const prefix = path.slice(0, path.lastIndexOf('/') + 1)
-		await renderFolder(main, {bucket, prefix}, path.slice(prefix.length), signal)
+		const find = query.get('find')
+		const search = find || path.slice(prefix.length)
+		const view = {search, isDeep: !!find, sort: parseSort(query.get('sort')), withDeleted}
+		await renderFolder(main, {bucket, prefix}, view, signal)
 	}
 }

@@ -19,15 +19,15 @@ import {
 	userText
 } from '../../lib/index.js'
 import {headObject} from './head.js'
-import {baseName} from './paths.js'
+import {baseName, fileName} from './paths.js'
+import {publicUrl} from './public-url.js'
 
 const DOWNLOAD_SECONDS = 900
 const LIFETIMES = {900: '15 minutes', 3600: '1 hour', 86400: '1 day', 604800: '7 days'}
 
 /** @type {(address: Address, seconds: number, isAttachment: boolean) => string} */
 function objectUrl({bucket, key, version}, seconds, isAttachment) {
-	// A bidirectional control could disguise the file's extension.
-	const name = baseName(key).replace(/[\p{Cc}\p{Bidi_Control}/\\]/gu, '_')
+	const name = fileName(baseName(key))
 	const attachment = {
 		'response-content-disposition': `attachment; filename*=UTF-8''${uriEncode(name)}`,
 		// Otherwise the browser would decompress an object that has a Content-Encoding.
@@ -55,7 +55,8 @@ export async function download(address) {
  * @param {Address} address
  */
 export async function share(address) {
-	await headObject(address)
+	const head = await headObject(address)
+	const closed = new AbortController()
 	const lifetime = select(LIFETIMES, '3600')
 	const attachment = checkInput(false)
 	const result = div('stack')
@@ -81,9 +82,10 @@ export async function share(address) {
 	attachment.addEventListener('change', update)
 	update()
 	dialog(
-		{title: ['Share ', userText(baseName(address.key))]},
+		{title: ['Share ', userText(baseName(address.key))], onclose: () => closed.abort()},
 		field('Expires after', lifetime),
 		checkbox('Save as a file instead of opening', attachment),
-		result
+		result,
+		publicUrl(address, head, closed.signal)
 	)
 }

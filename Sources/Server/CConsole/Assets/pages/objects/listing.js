@@ -33,6 +33,7 @@ async function list({bucket, prefix, delimiter, limit, signal}, own) {
 			kind: KINDS[element.localName],
 			size: Number(childText(element, 'Size') ?? 0),
 			modified: Date.parse(childText(element, 'LastModified') ?? ''),
+			etag: childText(element, 'ETag'),
 			version: childText(element, 'VersionId'),
 			isLatest: children(element, 'IsLatest')[0]?.textContent !== 'false'
 		}))
@@ -58,6 +59,50 @@ export async function listWithDeleted(listing) {
 	const latest = entries.filter(entry => entry.isLatest)
 	return {entries: latest, next: decode(childText(root, 'NextKeyMarker'))}
 }
+
+/**
+ * Every version and delete marker, by key and then newest first.
+ * @type {(listing: Listing) => Promise<Page>}
+ */
+export async function listAllVersions(listing) {
+	const [key, version] = JSON.parse(listing.cursor ?? '[]')
+	const markers = {'key-marker': key, 'version-id-marker': version}
+	const {root, entries} = await list(listing, {versions: '', ...markers})
+	const nextKey = decode(childText(root, 'NextKeyMarker'))
+	return {
+		entries,
+		next: nextKey && JSON.stringify([nextKey, childText(root, 'NextVersionIdMarker')])
+	}
+}
+
+/**
+ * Joins the listings of several folders and keys into one. Where they overlap, entries repeat.
+ * @param {Selected[]} selection At least one.
+ * @param {(listing: Listing) => Promise<Page>} listPage
+ * @param {{bucket: string, limit: number}} options
+ * @returns {ScanJob['read']}
+ */
+export function listSelection(selection, listPage, options) {
+	return async (position, signal) => {
+		const [index, cursor] = JSON.parse(position ?? '[0]')
+		const {kind, key} = selection[index]
+		const page = await listPage({...options, prefix: key, cursor, signal})
+		// As a prefix, an object's key also matches longer keys. They are listed after it.
+		const entries = page.entries.filter(entry => kind === 'folder' || entry.key === key)
+		if (page.next && entries.length === page.entries.length)
+			return {entries, next: JSON.stringify([index, page.next])}
+		return {entries, next: index + 1 < selection.length ? JSON.stringify([index + 1]) : undefined}
+	}
+}
+
+/**
+ * A folder's own object is shown only if it has content, or versions that may need deleting.
+ * @type {(folder: Folder) => (entry: Entry) => boolean}
+ */
+export const isShownIn =
+	({prefix, withDeleted}) =>
+	({kind, key, size}) =>
+		kind === 'folder' || key !== prefix || size > 0 || !!withDeleted
 
 /**
  * The versions of one key, newest first.

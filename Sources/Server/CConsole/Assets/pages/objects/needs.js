@@ -2,6 +2,7 @@
 
 import {ANY_NAME, uriEncode} from '../../lib/index.js'
 import {copySource} from './copy.js'
+import {SCAN_PAGE_SIZE} from './scan.js'
 
 /** @type {(prefix: string, rest: string) => Check[]} */
 const versionList = (prefix, rest) => [
@@ -12,12 +13,18 @@ const versionList = (prefix, rest) => [
 export const folderNeeds = (prefix, limit) => ({
 	upload: [{action: 'PutObject', key: prefix + ANY_NAME, headers: {'if-none-match': '*'}}],
 	createFolder: [{action: 'PutObject', key: `${prefix}${ANY_NAME}/`}],
-	listDeleted: versionList(prefix, `delimiter=/&max-keys=${limit}`)
+	listDeleted: versionList(prefix, `delimiter=/&max-keys=${limit}`),
+	listAll: [
+		{action: 'ListBucket', query: `prefix=${uriEncode(prefix)}&max-keys=${SCAN_PAGE_SIZE}`}
+	],
+	read: [{action: 'GetObject', key: prefix + ANY_NAME}],
+	restore: [{action: 'DeleteObjectVersion', key: prefix + ANY_NAME}]
 })
 
 /** @param {Entry} entry */
 export const entryNeeds = ({kind, key}) => ({
-	read: kind === 'object' ? [{action: 'GetObject', key}] : [],
+	read:
+		kind === 'marker' ? [] : [{action: 'GetObject', key: kind === 'folder' ? key + ANY_NAME : key}],
 	remove: [{action: 'DeleteObject', key: kind === 'folder' ? key + ANY_NAME : key}]
 })
 
@@ -37,6 +44,10 @@ export function objectNeeds(address, limit) {
 		...versionNeeds(address),
 		readTags: [{action: 'GetObjectTagging', key, versionId}],
 		editTags: [{action: 'PutObjectTagging', key, versionId}],
+		readRetention: [{action: 'GetObjectRetention', key, versionId}],
+		editRetention: [{action: 'PutObjectRetention', key, versionId}],
+		readHold: [{action: 'GetObjectLegalHold', key, versionId}],
+		editHold: [{action: 'PutObjectLegalHold', key, versionId}],
 		listVersions: versionList(key, `max-keys=${limit}`)
 	}
 }

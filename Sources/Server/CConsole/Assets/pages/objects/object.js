@@ -19,6 +19,7 @@ import {detailsCard, metadataCard} from './details.js'
 import {headObject} from './head.js'
 import {download, share} from './links.js'
 import {readVersioning} from './listing.js'
+import {lockCard} from './lock.js'
 import {objectNeeds} from './needs.js'
 import {folderLink, objectLink, parentOf, pathBar} from './paths.js'
 import {previewCard} from './preview.js'
@@ -40,12 +41,14 @@ async function headOrRefusal(address, signal) {
 
 /** @type {(main: HTMLElement, address: Address, signal: AbortSignal) => void} */
 export function renderObject(main, address, signal) {
-	const {bucket, key, version} = address
+	const {bucket, key, version, withDeleted} = address
 	const actions = div('actions')
 	const content = div('stack')
-	const toolbar = div('toolbar', pathBar(bucket, key), actions)
+	const toolbar = div('toolbar', pathBar(address, key), actions)
 	main.append(bucketHeader(bucket, 'objects', signal), toolbar, content)
-	const showCurrent = () => signal.aborted || navigate(['buckets', bucket, 'objects'], {key})
+	const showCurrent = () =>
+		signal.aborted ||
+		navigate(['buckets', bucket, 'objects'], {key, deleted: withDeleted ? 1 : null})
 
 	load(content, signal, async () => {
 		const [head, versioning, [may]] = await Promise.all([
@@ -59,7 +62,8 @@ export function renderObject(main, address, signal) {
 			versionsCard(address, versioning, showCurrent, signal)
 		const remove = async () => {
 			const isDeleted = await confirmDelete(bucket, [{key, kind: 'object'}], versioning)
-			if (isDeleted && !signal.aborted) location.hash = folderLink(bucket, parentOf(key))
+			if (isDeleted && !signal.aborted)
+				location.hash = folderLink({bucket, prefix: parentOf(key), withDeleted})
 		}
 		const deleteButton =
 			!version && may.remove && button('Delete', {icon: 'trash', onclick: remove})
@@ -73,7 +77,11 @@ export function renderObject(main, address, signal) {
 			button('Share', {icon: 'link', onclick: () => share(address)}),
 			button('Download', {kind: 'primary', icon: 'download', onclick: () => download(address)})
 		)
-		const current = h('a', {href: objectLink({bucket, key})}, 'Show the current version')
+		const current = h(
+			'a',
+			{href: objectLink({bucket, key, withDeleted})},
+			'Show the current version'
+		)
 		return [
 			version && notice('info', null, 'You are looking at a specific version. ', current),
 			div(
@@ -82,6 +90,7 @@ export function renderObject(main, address, signal) {
 				div(
 					'stack',
 					detailsCard(address, head, signal),
+					lockCard(address, head, may, signal),
 					metadataCard(address, head, may.copy, showCurrent),
 					may.readTags && tagsCard(address, may.editTags, signal)
 				)

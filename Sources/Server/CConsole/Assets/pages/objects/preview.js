@@ -1,8 +1,10 @@
-// Previews an object as an image or as text. Its content is never parsed as a document of ours.
+// Previews an object. Its content is never parsed as a document of ours.
 
 import {bytes, card, div, emptyState, h, load, muted, s3, visible} from '../../lib/index.js'
+import {mediaType, PDF, pdfPreview, playerPreview} from './media.js'
 
 const IMAGE_BYTES_MAX = 20 * 1024 ** 2
+const PDF_BYTES_MAX = 50 * 1024 ** 2
 const TEXT_BYTES_MAX = 128 * 1024
 const SVG = 'image/svg+xml'
 
@@ -82,7 +84,9 @@ async function textPreview({content, isCut}) {
 	const text = await content.text()
 	const undecodable = text.split('\ufffd').length - 1
 	if (text.includes('\0') || undecodable > 1 + text.length / 20) {
-		return noPreview('Only images and text can be previewed. Download the object to open it.')
+		return noPreview(
+			'Only text, images, PDF, audio and video can be previewed. Download the object to open it.'
+		)
 	}
 	const shown = text.replaceAll('\r\n', '\n').replace(/[^\n\t]+/g, visible)
 	return [
@@ -94,17 +98,21 @@ async function textPreview({content, isCut}) {
 /** @type {(address: Address, head: Headers, signal: AbortSignal) => HTMLElement} */
 export function previewCard(address, head, signal) {
 	const size = Number(head.get('content-length'))
-	const type = imageType(address.key, head.get('content-type') ?? '')
+	const contentType = head.get('content-type') ?? ''
+	const type = imageType(address.key, contentType) ?? mediaType(address.key, contentType)
 	const container = div('stack')
-	load(container, signal, async () => {
+	/** @type {Reload} */
+	const reload = load(container, signal, async () => {
 		if (size === 0) return noPreview('The object is empty.')
 		if (!type) return textPreview(await readStart(address, head, TEXT_BYTES_MAX, signal))
-		const start =
-			size <= IMAGE_BYTES_MAX && (await readStart(address, head, IMAGE_BYTES_MAX, signal))
+		if (/^(audio|video)/.test(type)) return playerPreview(address, type, () => reload(), signal)
+		if (type === PDF && !navigator.pdfViewerEnabled)
+			return noPreview('This browser has no PDF viewer. Download the object to open it.')
+		const [noun, limit] = type === PDF ? ['PDF', PDF_BYTES_MAX] : ['image', IMAGE_BYTES_MAX]
+		const start = size <= limit && (await readStart(address, head, limit, signal))
 		if (!start || start.isCut)
-			return noPreview(
-				`The image is larger than ${bytes(IMAGE_BYTES_MAX)}. Download it to open it.`
-			)
+			return noPreview(`The ${noun} is larger than ${bytes(limit)}. Download it to open it.`)
+		if (type === PDF) return pdfPreview(start.content, signal)
 		return imagePreview(new Blob([start.content], {type}), signal)
 	})
 	return card({title: 'Preview'}, container)

@@ -1,4 +1,4 @@
-// An object's tags.
+// An object's tags, and the dialog that also edits a bucket's.
 
 import {
 	button,
@@ -20,31 +20,44 @@ import {pairEditor, pairList} from './pairs.js'
 
 const TAGS_MAX = 10
 
-/** @type {(address: Address, signal?: AbortSignal) => Promise<Pair[]>} */
-export async function readTags({bucket, key, version}, signal) {
-	const root = await s3Xml({bucket, key, query: {tagging: '', versionId: version}, signal})
-	return children(children(root, 'TagSet')[0], 'Tag').map(tag => [
+/** @type {(root: Element | undefined) => Pair[]} */
+export const tagsOf = root =>
+	children(children(root, 'TagSet')[0], 'Tag').map(tag => [
 		childText(tag, 'Key') ?? '',
 		childText(tag, 'Value') ?? ''
 	])
+
+/** @type {(address: Address, signal?: AbortSignal) => Promise<Pair[]>} */
+export async function readTags({bucket, key, version}, signal) {
+	return tagsOf(await s3Xml({bucket, key, query: {tagging: '', versionId: version}, signal}))
+}
+
+/**
+ * @param {Pair[]} pairs
+ * @param {number} max
+ * @param {(body: string, tags: Pair[]) => Promise<unknown>} save Gets a `Tagging` document.
+ * @returns {Promise<boolean>}
+ */
+export function tagDialog(pairs, max, save) {
+	const editor = pairEditor({noun: 'tag', pairs, max})
+	const onsubmit = async () => {
+		const tags = editor.read()
+		const elements = tags.map(([name, value]) => xml('Tag', xml('Key', name), xml('Value', value)))
+		await save(String(xml('Tagging', xml('TagSet', elements))), tags)
+	}
+	const rules = `Up to ${max} tags of letters, numbers, spaces and _ . : / = + - @`
+	return formDialog(
+		{title: 'Edit tags', submit: 'Save', onsubmit},
+		muted('p', rules),
+		editor.element
+	)
 }
 
 /** @type {(address: Address, signal: AbortSignal) => Promise<boolean>} */
 async function editTags(address, signal) {
 	const {bucket, key, version} = address
-	const editor = pairEditor({noun: 'tag', pairs: await readTags(address, signal), max: TAGS_MAX})
-	const onsubmit = async () => {
-		const tags = editor
-			.read()
-			.map(([name, value]) => xml('Tag', xml('Key', name), xml('Value', value)))
-		const body = String(xml('Tagging', xml('TagSet', tags)))
-		await s3({method: 'PUT', bucket, key, query: {tagging: '', versionId: version}, body})
-	}
-	const rules = `Up to ${TAGS_MAX} tags of letters, numbers, spaces and _ . : / = + - @`
-	return formDialog(
-		{title: 'Edit tags', submit: 'Save', onsubmit},
-		muted('p', rules),
-		editor.element
+	return tagDialog(await readTags(address, signal), TAGS_MAX, body =>
+		s3({method: 'PUT', bucket, key, query: {tagging: '', versionId: version}, body})
 	)
 }
 

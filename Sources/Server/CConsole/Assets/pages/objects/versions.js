@@ -66,10 +66,10 @@ function confirmRestore(bucket, {key, version, modified}, versioning) {
  * @param {Versioning} versioning
  * @param {() => unknown} onchange
  */
-function versionTable({bucket, key, version: shown}, rows, versioning, onchange) {
+function versionTable({bucket, key, version: shown, withDeleted}, rows, versioning, onchange) {
 	/** @param {Row} entry */
 	const when = ({kind, version, modified, isLatest, may}) => {
-		const href = objectLink({bucket, key, version: isLatest ? undefined : version})
+		const href = objectLink({bucket, key, version: isLatest ? undefined : version, withDeleted})
 		const isShown = shown ? shown === version : isLatest
 		return div(
 			'row',
