@@ -196,8 +196,9 @@ class DuckDB(Recipe):
         packages = from_pypi("duckdb", "duckdb-cli==1.5.5", "duckdb-extension-httpfs==1.5.5")
         (extension,) = packages.glob("lib/**/httpfs.duckdb_extension")
         configure, query = self.prepare("analytics", packages / "bin/duckdb")
-        self.shell(before, configure, changes={**(changes or {}), "INSTALL httpfs": f"INSTALL '{extension}'"})
-        self.assertIn(self.quoted("1000000,499999500000"), self.shell(query).split())
+        (self.home / ".duckdbrc").write_text("SET autoinstall_known_extensions = false;\n")
+        self.shell(configure, changes={**(changes or {}), "INSTALL httpfs": f"INSTALL '{extension}'"})
+        self.assertIn(self.quoted("1000000,499999500000"), self.shell(before, query).split())
         receipts = "SELECT sum(('0x' || receipt[:8])::BIGINT) FROM 's3://analytics/sales/*/*.parquet'"
         self.assertIn(str(receipts_sum()), self.shell(f'duckdb -csv -c "{receipts}"').split())
         self.assertEqual({key.split("/")[1] for key in self.objects()}, {f"shop={shop}" for shop in range(4)})
@@ -207,7 +208,7 @@ class DuckDB(Recipe):
 
     def test_over_https(self):
         trust = self.quoted(f"SET ca_cert_file = '{CA}';")
-        self.round_trip(f'echo "{trust}" > ~/.duckdbrc', {"USE_SSL false": self.quoted("USE_SSL true")})
+        self.round_trip(f'echo "{trust}" >> ~/.duckdbrc', {"USE_SSL false": self.quoted("USE_SSL true")})
 
 
 @pytest.mark.long

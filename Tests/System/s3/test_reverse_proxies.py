@@ -215,8 +215,8 @@ class CaddyForOneContainer(CaddyTests, ClusterCase):
         """An ACME server whose DNS resolves every name to 127.0.0.1. Returns its directory's URL and its root."""
         programs, certificate = from_debian("pebble") / "usr/bin", self.authority.issue()
         acme, management, dns, dns_management = (f"127.0.0.1:{port}" for port in free_ports(4))
-        only_dns = "-http01=", "-https01=", "-tlsalpn01=", "-defaultIPv6="
-        self.launch("dns", [programs / "pebble-challtestsrv", f"-dns01={dns}", f"-management={dns_management}", *only_dns])
+        only_dns = f"-dns01={dns}", "-http01=", "-https01=", "-tlsalpn01=", "-defaultIPv6="
+        self.launch("dns", [programs / "pebble-challtestsrv", f"-management={dns_management}", *only_dns])
         settings = {
             "listenAddress": acme, "managementListenAddress": management, "httpPort": http_port, "tlsPort": self.port,
             "certificate": str(certificate.chain), "privateKey": str(certificate.key),
@@ -238,10 +238,10 @@ class CaddyForOneContainer(CaddyTests, ClusterCase):
         self.launch("proxy", self.caddy(examples(PAGE, self.heading)[0], *options))
 
         route = "--cacert", root, "--connect-to", f"s3.example.com:443:127.0.0.1:{self.port}"
-        check = f"{examples(PAGE, 'Check Caddy')[0].strip()} --noproxy '*' \"$@\""
+        check = ["sh", "-c", examples(PAGE, "Check Caddy")[0].strip() + ' "$@"', "sh", "--noproxy", "*", *route]
         wait_until(
             "Caddy serves its certificate",
-            lambda: subprocess.run(["sh", "-c", check, "sh", *route], capture_output=True, check=False).stdout == b"200\n",
+            lambda: subprocess.run(check, capture_output=True, check=False).stdout == b"200\n",
             seconds=240, pause=0.5,
         )
         keys = self.cluster.access_key, self.cluster.secret_key
