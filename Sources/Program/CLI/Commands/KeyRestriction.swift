@@ -45,7 +45,8 @@ struct KeyRestriction: ParsableArguments {
     static func read(_ path: String) throws -> String {
         let bytes: Data
         do {
-            let file = try FileHandle(forReadingFrom: URL(filePath: path))
+            let file: FileHandle =
+                path == "-" ? .standardInput : try FileHandle(forReadingFrom: URL(filePath: path))
             bytes = try file.read(upToCount: PolicyLimits.keyBytesMax + 1) ?? Data()
         } catch {
             throw CommandFailure("cannot read the policy: \(error)")
