@@ -286,6 +286,9 @@ class ReportedByOthers(TargetCase):
         failed = json.loads(self.backup("start", "--json"))["id"]
         wait_until("the failure", lambda: "the one that was started last has failed" in self.report())
         self.assertRegex(self.backup("list"), rf"{failed}: .*is full")
+        waited = self.cluster.dstnode("backup", "start", "--wait")
+        self.assertEqual(waited.returncode, 1, waited.stdout)
+        self.assertIn("is full", waited.stderr)
 
     def report(self):
         return self.cluster.dstnode("status").stdout

@@ -143,7 +143,7 @@ extension BackupCommand {
                 """)
 
         @OptionGroup var place: LocationOptions
-        @Option(help: "The backup to check. Default: the newest complete one.")
+        @Option(help: "The backup to check. Default: the newest finished one.")
         var id: String?
         @Option(help: BackupCommand.keyFileHelp) var encryptionKeyFile: String?
         @OptionGroup var keyOptions: BackupKeyOptions

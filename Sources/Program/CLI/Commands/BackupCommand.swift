@@ -53,7 +53,7 @@ struct BackupCommand: AsyncParsableCommand {
         }
     }
 
-    private static func warn(ofSecrets backup: BackupReport) {
+    static func warn(ofSecrets backup: BackupReport) {
         if let warning = backup.secretsWarning {
             Terminal.printError("warning: \(warning.printable)")
         }
@@ -236,30 +236,6 @@ struct BackupCommand: AsyncParsableCommand {
             } catch {
                 throw work.isCancelled ? BackupError.source("the backup was interrupted") : error
             }
-        }
-    }
-
-    struct Start: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(
-            commandName: "start",
-            abstract: "Have the gateway write a backup to its BACKUP_TARGET now.",
-            discussion: "Unlike `create`, it needs no administrator, and does not wait.")
-
-        @Flag(
-            inversion: .prefixedNo,
-            help: "Whether to copy the chunks too. Default: the gateway's BACKUP_WITH_DATA.")
-        var withData: Bool?
-        @OptionGroup var options: ReportOptions
-
-        func run() async throws {
-            let record = try await options.client().call(
-                adminAPI.backups.start.sending(BackupStart(withData: withData)))
-            if withData == true, record.data == nil {
-                throw CommandFailure("backup \(record.id) started without data; \(olderGateway)")
-            }
-            warn(ofSecrets: record)
-            if options.json { return try Terminal.printJSON(record) }
-            Terminal.print("backup \(record.id) started; `dstnode backup list` shows its state")
         }
     }
 

@@ -26,7 +26,7 @@ struct RestoreCommand: AsyncParsableCommand {
             valueName: "location"))
     var from: String
 
-    @Option(help: "The backup to restore. Default: the newest complete one.")
+    @Option(help: "The backup to restore. Default: the newest finished one.")
     var id: String?
 
     @OptionGroup var keyOptions: BackupKeyOptions

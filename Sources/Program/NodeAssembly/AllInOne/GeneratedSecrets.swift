@@ -47,8 +47,9 @@ enum GeneratedSecrets {
         }
         logger.notice(
             """
-            secrets are stored beside the data: a copy of this volume can be decrypted, and a \
-            backup cannot be restored without them. Keep a copy elsewhere. To move them out, set \
+            secrets are stored beside the data: a copy of this volume can be decrypted, and no \
+            backup can be restored without the encryption key. Keep a copy of both secrets \
+            elsewhere. To move them out, set \
             CLUSTER_SECRET_FILE and ENCRYPTION_KEY_FILE to the copies and delete the originals
             """, metadata: ["path": "\(layout.secretsPath)"])
         return complete
@@ -59,7 +60,7 @@ enum GeneratedSecrets {
         let names: [String] = configuration.storedSecrets.keys.map(\.name).sorted()
         guard !names.isEmpty else { return nil }
         return "backups do not contain the generated \(names.joined(separator: " and ")), which a "
-            + "restore needs and only this node's disks hold: keep a copy of secrets/ in its data "
+            + "restore may need and only this node's disks hold: keep a copy of secrets/ in its data "
             + "directory on another machine"
     }
 
