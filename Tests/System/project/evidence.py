@@ -53,7 +53,7 @@ GUARANTEES = {
     ),
     "rollback": Topic("an older catalogue deletes nothing", "RollbackPlanTests", "rollback"),
     "delivery": Topic("every change reaches its targets", "ChangeLogTests DeliveryTests ReplicaTests", "delivery"),
-    "backup": Topic("a complete backup survives the loss of every disk", "BackupTests RestoreTests"),
+    "backup": Topic("a backup with data survives the loss of every disk", "BackupTests RestoreTests"),
     "keys": Topic("a discarded encryption key loses nothing", "KeyRingTests"),
 }
 DELETIONS = {

@@ -3,17 +3,17 @@ import ArgumentParser
 import Backup
 import Core
 
-/// What the subcommands do for complete backups.
+/// What the subcommands do for backups with data.
 extension BackupCommand {
     static let olderGateway =
-        "the gateway runs an older release, which has no complete backups: finish the upgrade"
+        "the gateway runs an older release, which has no backups with data: finish the upgrade"
 
     struct Prune: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "prune",
             abstract: "Delete the data in a target that none of its backups needs.",
             discussion: """
-                `delete` and each complete backup do this themselves. Run it to discard what an \
+                `delete` and each backup with data do this themselves. Run it to discard what an \
                 interrupted backup has copied. It needs no cluster and no key, and deletes no \
                 backup.
                 """)

@@ -354,7 +354,7 @@ struct BackupCommand: AsyncParsableCommand {
                 return try await BackupCommand.prune(target)
             } catch {
                 Terminal.printError(
-                    "warning: unused data stays until the next complete backup or "
+                    "warning: unused data stays until the next backup with data or "
                         + "`dstnode backup prune`: \(error)")
                 return nil
             }
