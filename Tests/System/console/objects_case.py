@@ -6,6 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from urllib.parse import parse_qs, quote, urlsplit
 
+from playwright.sync_api import expect
+
 from console_case import ConsoleCase
 
 
@@ -92,7 +94,9 @@ class ObjectsCase(ConsoleCase):
         """Calls `handler(route, token)` for each page of a search, sort, sum or archive. The first has no token."""
         self.page.route(
             lambda url: "list-type=2" in url and "max-keys=1000" in url,
-            lambda route: handler(route, parse_qs(urlsplit(route.request.url).query).get("continuation-token", [""])[0]),
+            lambda route: handler(
+                route, parse_qs(urlsplit(route.request.url).query).get("continuation-token", [""])[0]
+            ),
         )
 
     def fake_listing(self, per_page, pages=None, size=1):
@@ -103,7 +107,8 @@ class ObjectsCase(ConsoleCase):
             page = int(token or 0)
             requested.append(page)
             entries = "".join(
-                f"<Contents><Key>fake-{page:04}-{index:05}</Key><Size>{size}</Size></Contents>" for index in range(per_page)
+                f"<Contents><Key>fake-{page:04}-{index:05}</Key><Size>{size}</Size></Contents>"
+                for index in range(per_page)
             )
             more = "" if page + 1 == pages else f"<NextContinuationToken>{page + 1}</NextContinuationToken>"
             route.fulfill(body=f"<ListBucketResult>{entries}{more}</ListBucketResult>")

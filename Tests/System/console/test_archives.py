@@ -11,7 +11,7 @@ from pathlib import Path
 
 from playwright.sync_api import expect
 
-from console_case import CONSOLE, LAN_HOST
+from console_case import CONSOLE
 from objects_case import ObjectsCase, allow, refuse
 
 MIB = 1 << 20
@@ -69,8 +69,13 @@ class Archives(ObjectsCase):
 
     def test_a_folder_and_a_selection_have_the_stored_bytes(self):
         stored = {
-            "Zürich/large": os.urandom(9 * MIB), "Zürich/empty": b"", "Zürich/dir/": b"", "Zürich/a/b/😀 +%41.txt": b"deep",
-            "Zürich/packed": gzip.compress(b"text" * 100), "top": b"top", "top2": b"not selected",
+            "Zürich/large": os.urandom(9 * MIB),
+            "Zürich/empty": b"",
+            "Zürich/dir/": b"",
+            "Zürich/a/b/😀 +%41.txt": b"deep",
+            "Zürich/packed": gzip.compress(b"text" * 100),
+            "top": b"top",
+            "top2": b"not selected",
         }
         for key, body in stored.items():
             self.put(f"in/{key}", body, **({"ContentEncoding": "gzip"} if key.endswith("packed") else {}))
@@ -86,14 +91,28 @@ class Archives(ObjectsCase):
         self.browse(prefix="in/Zürich/")
         self.assertTrue(self.archive("Download folder") == ("Zürich.zip", folder))
         self.browse()
-        self.assertTrue(self.archive("Download folder") == (f"{self.name}.zip", {f"in/{k}": v for k, v in stored.items()}))
+        self.assertTrue(
+            self.archive("Download folder") == (f"{self.name}.zip", {f"in/{k}": v for k, v in stored.items()})
+        )
 
     def test_odd_keys_stay_inside_the_target_and_apart(self):
         paths = {
-            "../../up": "__/__/up", "/root": "_/root", "a/./b": "a/_/b", "a//b": "a/_ (2)/b", "C:/x": "C_/x",
-            "..\\..\\win": ".._.._win", "x\u202egpj.exe": "x_gpj (2).exe", "x_gpj.exe": "x_gpj.exe", "bell\x07": "bell_",
-            "both": "both", "both/inner": "both (2)/inner", "CASE.txt": "CASE.txt", "case.txt": "case (2).txt",
-            "full/": "full/_", "é" * 200 + ".txt": "é" * 120 + ".txt", "10:30 <b>.log": "10:30 <b>.log",
+            "../../up": "__/__/up",
+            "/root": "_/root",
+            "a/./b": "a/_/b",
+            "a//b": "a/_ (2)/b",
+            "C:/x": "C_/x",
+            "..\\..\\win": ".._.._win",
+            "x\u202egpj.exe": "x_gpj (2).exe",
+            "x_gpj.exe": "x_gpj.exe",
+            "bell\x07": "bell_",
+            "both": "both",
+            "both/inner": "both (2)/inner",
+            "CASE.txt": "CASE.txt",
+            "case.txt": "case (2).txt",
+            "full/": "full/_",
+            "é" * 200 + ".txt": "é" * 120 + ".txt",
+            "10:30 <b>.log": "10:30 <b>.log",
         }
         for key in paths:
             self.put(key, key.encode())
@@ -174,7 +193,7 @@ class Archives(ObjectsCase):
         self.assertEqual(self.downloads, [])
 
     def test_too_much_is_refused_before_anything_is_read(self):
-        self.url = self.url.replace("127.0.0.1", LAN_HOST)
+        self.page.add_init_script("delete window.showSaveFilePicker")
         self.fake_listing(per_page=2, pages=1, size=300 * MIB)
         self.sign_in()
         self.browse()

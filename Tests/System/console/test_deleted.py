@@ -16,7 +16,9 @@ class Deleted(ObjectsCase):
 
     def delete(self, *keys):
         for start in range(0, len(keys), 1000):
-            self.s3.delete_objects(Bucket=self.name, Delete={"Objects": [{"Key": key} for key in keys[start:start + 1000]]})
+            self.s3.delete_objects(
+                Bucket=self.name, Delete={"Objects": [{"Key": key} for key in keys[start : start + 1000]]}
+            )
 
     def expect_plan(self, text):
         expect(self.dialog.locator("dd").first).to_have_text(text)
@@ -89,9 +91,12 @@ class Deleted(ObjectsCase):
 
         def backdate(route):
             response = route.fetch()
-            route.fulfill(response=response, body=re.sub("(earlier</Key>.*?<LastModified>)[^<]*", rf"\g<1>{past}", response.text()))
+            route.fulfill(
+                response=response,
+                body=re.sub("(earlier</Key>.*?<LastModified>)[^<]*", rf"\g<1>{past}", response.text()),
+            )
 
-        self.page.route(lambda url: "versions=" in url, backdate)
+        self.page.route(lambda url: "max-keys=1000" in url, backdate)
         self.sign_in()
         self.browse(deleted="1")
         self.press("Restore f/")

@@ -29,14 +29,24 @@ class FirstSteps(FormCase):
 
     def shell(self, script, **variables):
         environment = {**plain_environment(), "HOME": str(self.home), "AWS_EC2_METADATA_DISABLED": "true", **variables}
-        done = subprocess.run(["sh", "-ec", script], env=environment, cwd=self.home, capture_output=True, text=True, timeout=120)
+        done = subprocess.run(
+            ["sh", "-ec", script],
+            env=environment,
+            cwd=self.home,
+            capture_output=True,
+            text=True,
+            timeout=120,
+            check=False,
+        )
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
 
     def create_bucket_key(self, prefix=""):
         self.sign_in()
         self.open("#/access/keys")
-        self.fill_dialog("Create key", {"Permissions": "Read and write in one bucket", "Bucket": self.name, "Prefix": prefix})
+        self.fill_dialog(
+            "Create key", {"Permissions": "Read and write in one bucket", "Bucket": self.name, "Prefix": prefix}
+        )
         self.submit()
         expect(self.control("Endpoint")).to_have_value(self.cluster.endpoint)
 
@@ -44,24 +54,35 @@ class FirstSteps(FormCase):
         self.create_bucket_key()
         self.assert_accessible()
         (self.home / "file").write_text("hello")
-        python = f"{sys.executable} -c \"import boto3; boto3.client('s3').upload_file('file', '{self.name}', '$KEY')\""
-        put = f"s3.upload_file('file', '{self.name}', 'boto3')"
+        # Without the endpoint, a client would turn to AWS.
+        (self.home / "put.py").write_text(
+            f"import os\nassert s3.meta.endpoint_url == {self.cluster.endpoint!r}\n"
+            f"s3.upload_file('file', {self.name!r}, os.environ['KEY'])\n"
+        )
+        (self.home / "plain.py").write_text("import boto3\ns3 = boto3.client('s3')\n")
+        python = f'{sys.executable} -c "$(cat plain.py put.py)"'
         mc = os.environ.get("MINIO_CLIENT", "mc")
         # For each key: the program, the label, and the script, in which `settings` is the shown text.
         clients = {
             "shell": ("sh", "Environment variables", f". ./settings; {python}"),
             "file": ("sh", "Env file for Docker", f"env $(cat settings) {python}"),
             "aws": ("sh", "AWS CLI", f"AWS_CONFIG_FILE=settings AWS_PROFILE=dstorage {python}"),
-            "boto3": ("sh", "Python (boto3)", f'echo "{put}" | cat settings - | {sys.executable}'),
+            "boto3": ("sh", "Python (boto3)", f"cat settings put.py | {sys.executable}"),
             "rclone": ("rclone", "rclone", f"rclone --config settings copyto file dstorage:{self.name}/rclone"),
             "s3cmd": ("s3cmd", "s3cmd", f"s3cmd -c settings put file s3://{self.name}/s3cmd"),
-            "mc": (mc, "MinIO Client (mc)", f'mc() {{ command {mc} "$@"; }}; . ./settings; mc cp file dstorage/{self.name}/mc'),
+            "mc": (
+                mc,
+                "MinIO Client (mc)",
+                f'mc() {{ command {mc} "$@"; }}; . ./settings; mc cp file dstorage/{self.name}/mc',
+            ),
         }
         for key, (program, label, script) in clients.items():
             with self.subTest(key):
                 if not shutil.which(program):
                     self.skipTest(f"{program} is not installed")
-                (self.home / "settings").write_text(self.settings(label))
+                text = self.settings(label)
+                self.assertIn(self.cluster.endpoint.removeprefix("http://"), text)
+                (self.home / "settings").write_text(text)
                 self.shell(script, KEY=key)
                 self.assertEqual(self.s3.get_object(Bucket=self.name, Key=key)["Body"].read(), b"hello")
         self.take_secret("Secret key")
@@ -70,15 +91,19 @@ class FirstSteps(FormCase):
         odd = "-a'b\"c $(touch ran) `x` \\ ~;ü"
         self.open("#/")
         texts = self.page.evaluate(
-            f"""async (to) => Object.fromEntries(Object.entries((await import('{CONSOLE}pages/access/client-settings.js')).CLIENTS)
-                .map(([name, client]) => [name, client.lines(to).join('\\n')]))""",
+            f"""async (to) => {{
+                const {{CLIENTS}} = await import('{CONSOLE}pages/access/client-settings.js');
+                return Object.fromEntries(Object.keys(CLIENTS).map((id) => [id, CLIENTS[id].lines(to).join('\\n')]));
+            }}""",
             {"endpoint": "http://[::1]:9000", "region": "r", "id": "~id", "secret": odd},
         )
         printed = self.shell(texts["shell"] + '\nprintf "%s\\n" "$AWS_ACCESS_KEY_ID" "$AWS_SECRET_ACCESS_KEY"')
         self.assertEqual(printed.splitlines(), ["~id", odd])
         printed = self.shell('mc() { printf "%s\\n" "$@"; }\n' + texts["mc"])
         self.assertEqual(printed.splitlines()[-3:], ["http://[::1]:9000", "~id", odd])
-        self.assertIn(odd, [node.value for node in ast.walk(ast.parse(texts["boto3"])) if isinstance(node, ast.Constant)])
+        self.assertIn(
+            odd, [node.value for node in ast.walk(ast.parse(texts["boto3"])) if isinstance(node, ast.Constant)]
+        )
 
     def test_a_key_for_one_bucket_finds_it(self):
         self.bucket("not-for-this-key")

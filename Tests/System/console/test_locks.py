@@ -16,7 +16,9 @@ class Locks(ObjectsCase):
     def setUp(self):
         super().setUp()
         self.set_versioning()
-        self.s3.put_object_lock_configuration(Bucket=self.name, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
+        self.s3.put_object_lock_configuration(
+            Bucket=self.name, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"}
+        )
         self.card = self.page.locator(".card").filter(has=self.page.get_by_role("heading", name="Object lock"))
 
     def lock(self, **version):
@@ -98,7 +100,9 @@ class Locks(ObjectsCase):
         self.press("Remove retention")
         expect(self.dialog.get_by_role("alert")).to_be_visible()
         self.assertEqual(self.lock()[1], until)
-        self.s3.put_object_retention(Bucket=self.name, Key="a", Retention={"Mode": "GOVERNANCE", "RetainUntilDate": extended})
+        self.s3.put_object_retention(
+            Bucket=self.name, Key="a", Retention={"Mode": "GOVERNANCE", "RetainUntilDate": extended}
+        )
         self.press("Remove retention")
         expect(self.dialog.get_by_role("alert")).to_contain_text("changed elsewhere")
 

@@ -18,6 +18,7 @@ class Previews(ObjectsCase):
 
     def viewer(self):
         """The frame of Chromium's PDF viewer."""
+
         def find():
             return next((frame for frame in self.page.frames if frame.url.startswith("chrome-extension:")), None)
 
@@ -44,8 +45,11 @@ class Previews(ObjectsCase):
         self.put("huge.pdf", b"%PDF-" + bytes(50 << 20))
         self.sign_in()
         for key, text in [
-            ("page", "The content is not a PDF"), ("page.pdf", SCRIPT), ("xml", SCRIPT),
-            ("film", "This browser could not play the content"), ("huge.pdf", "The PDF is larger than 50 MiB"),
+            ("page", "The content is not a PDF"),
+            ("page.pdf", SCRIPT),
+            ("xml", SCRIPT),
+            ("film", "This browser could not play the content"),
+            ("huge.pdf", "The PDF is larger than 50 MiB"),
         ]:
             self.browse(key=key)
             expect(self.main).to_contain_text(text)
@@ -83,9 +87,9 @@ class Previews(ObjectsCase):
 
         self.page.route(lambda url: "response-content-type" in url, delete_first, times=1)
         self.browse(key="sound.wav")
-        expect(self.main.get_by_role("alert")).to_contain_text("does not exist, or was deleted")
+        expect(self.page.locator(".preview-player")).to_contain_text("does not exist, or was deleted")
         self.put("sound.wav", wav(1))
-        self.press("Try again")
+        self.press("Try again", self.page.locator(".preview-player"))
         expect(self.page.locator("audio")).to_have_js_property("duration", 1)
 
 
@@ -97,11 +101,22 @@ class PublicUrl(ObjectsCase):
         self.put("by-acl", ACL="public-read")
         self.put("signed-in-only", ACL="authenticated-read")
         read = {"Principal": "*", "Action": "s3:GetObject"}
-        self.s3.put_bucket_policy(Bucket=self.name, Policy=json.dumps({"Statement": [
-            {**read, "Effect": "Allow", "Resource": f"arn:aws:s3:::{self.name}/open/*"},
-            {**read, "Effect": "Deny", "Resource": f"arn:aws:s3:::{self.name}/open/denied",
-             "Condition": {"Null": {"s3:signatureversion": "true"}}},
-        ]}))
+        self.s3.put_bucket_policy(
+            Bucket=self.name,
+            Policy=json.dumps(
+                {
+                    "Statement": [
+                        {**read, "Effect": "Allow", "Resource": f"arn:aws:s3:::{self.name}/open/*"},
+                        {
+                            **read,
+                            "Effect": "Deny",
+                            "Resource": f"arn:aws:s3:::{self.name}/open/denied",
+                            "Condition": {"Null": {"s3:signatureversion": "true"}},
+                        },
+                    ]
+                }
+            ),
+        )
         self.sign_in()
         for key in ("closed", "open/denied", "signed-in-only"):
             self.browse(key=key)
@@ -125,7 +140,9 @@ class PublicUrl(ObjectsCase):
         for answer in (lambda route: refuse(route, 503), lambda route: route.fulfill(body="a proxy's sign-in page")):
             self.page.route(
                 f"**/{self.name}/a",
-                lambda route, _, answer=answer: route.continue_() if "authorization" in route.request.headers else answer(route),
+                lambda route, _, answer=answer: (
+                    route.continue_() if "authorization" in route.request.headers else answer(route)
+                ),
             )
             self.browse(key="a")
             expect(self.page.locator(".public-url")).to_contain_text("Could not check whether it is public")

@@ -19,7 +19,14 @@ class ScanCase(ObjectsCase):
 class Search(ScanCase):
     def test_names_are_searched_within_and_below_a_folder(self):
         markup = "<img src=x onerror=alert(1)>report"
-        keys = ["2025/Reports/a.txt", "2025/Reports/b.txt", "2026/annual-REPORT.pdf", markup, "cafe\u0301", "report.txt"]
+        keys = [
+            "2025/Reports/a.txt",
+            "2025/Reports/b.txt",
+            "2026/annual-REPORT.pdf",
+            markup,
+            "cafe\u0301",
+            "report.txt",
+        ]
         self.put_all([f"in/{key}" for key in keys] + ["in/other", "report-outside"])
         self.sign_in()
         self.browse(prefix="in/")
@@ -154,7 +161,9 @@ class SortAndSum(ScanCase):
         for key, size in (("b", 9), ("c", 2000), ("a", 100)):
             wait_until(
                 "a later time",
-                lambda key=key, size=size, earlier=earlier: self.put(key, bytes(size)) and listed_time(key) > listed_time(earlier),
+                lambda key=key, size=size, earlier=earlier: (
+                    self.put(key, bytes(size)) and listed_time(key) > listed_time(earlier)
+                ),
             )
             earlier = key
         self.sign_in()

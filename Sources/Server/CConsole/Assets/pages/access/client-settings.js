@@ -141,7 +141,8 @@ export function newKeyFields(id, secret) {
 	const local =
 		"On another machine or in a container, replace the endpoint's host with the server's."
 	return [
-		div('field-row', copyField('Access key ID', id), copyField('Secret key', secret)),
+		copyField('Access key ID', id),
+		copyField('Secret key', secret),
 		div('field-row', copyField('Endpoint', endpoint), copyField('Region', region)),
 		isLocal && div('hint', local),
 		clientSettings({endpoint, region, id, secret})

@@ -113,11 +113,11 @@ export async function createKey(visit, preset = visit.query.get('user') ?? BUILT
 			admin('POST', isPlain ? '/keys' : `/users/${encodeURIComponent(user.name)}/keys`, {body})
 		const key = await (policy && !bucket ? submitPolicy(permissions.editor, send) : send())
 		result = [
+			warning && notice('info', null, warning),
+			!user.isEnabled && notice('info', null, 'The key works once its account is enabled.'),
 			newKeyFields(key.id, key.secret),
 			bucket && copyField('Console link', consoleLink(bucket, prefix)),
-			key.expiresMilliseconds && muted('p', `It expires on ${dateTime(key.expiresMilliseconds)}.`),
-			warning && notice('info', null, warning),
-			!user.isEnabled && notice('info', null, 'The key works once its account is enabled.')
+			key.expiresMilliseconds && muted('p', `It expires on ${dateTime(key.expiresMilliseconds)}.`)
 		]
 	}
 	const isCreated = await formDialog(

@@ -25,8 +25,8 @@ import {preciseTime, rfc3339, timeInput} from '../undo/times.js'
 const DAY = 86_400_000
 const MODES = {
 	none: 'None',
-	GOVERNANCE: 'Governance: a permitted key can lift it',
-	COMPLIANCE: 'Compliance: no key can lift it'
+	GOVERNANCE: 'Governance: can be lifted',
+	COMPLIANCE: 'Compliance: cannot be lifted'
 }
 
 /** @type {(root: Element | undefined) => Retention} */
