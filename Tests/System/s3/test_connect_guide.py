@@ -48,7 +48,7 @@ class Keys(RecipeCase):
         self.assert_denied(s3.list_buckets)
         self.assert_denied(s3.create_bucket, Bucket="uploads")
         self.assert_denied(s3.delete_bucket, Bucket="uploads")
-        self.assertRegex(self.shell(self.exports, *self.blocks("If a request is refused")), "(?i)^allowed")
+        self.assertRegex(self.shell(self.exports, *self.blocks("If a request is refused")), "(?m)^allowed")
 
     def test_an_iam_user(self):
         s3 = self.create("An IAM user")

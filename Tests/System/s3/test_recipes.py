@@ -267,9 +267,9 @@ class Rclone(Recipe):
 
     def test_over_http(self):
         self.round_trip()
-        upload = "rclone copy documents/empty dstorage:files/single --retries 1"
-        self.assertIn("AccessDenied", self.shell(f"! {upload} --s3-no-check-bucket=false 2>&1"))
-        self.shell(upload)
+        upload = "rclone copy --retries 1 documents/empty {}:files/single 2>&1"
+        self.assertIn("AccessDenied", self.shell("! " + upload.format("dstorage,no_check_bucket=false")))
+        self.shell(upload.format("dstorage"))
 
     def test_over_https(self):
         self.round_trip(self.quoted(f"export RCLONE_CA_CERT={CA}"), HTTPS)

@@ -165,7 +165,7 @@ class Traefik(ProxyTests, ClusterCase):
 
 
 class CaddyTests(ProxyTests):
-    packages, returned_name = ("caddy", "caddy=2.11.2"), staticmethod(str.title)
+    packages, returned_name = ("caddy", "caddy=2.11.2"), staticmethod(str.capitalize)
 
     def command(self, example, certificate):
         site = f"127.0.0.1 {{\n tls {certificate.chain} {certificate.key}"
