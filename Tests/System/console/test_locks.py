@@ -62,7 +62,10 @@ class Locks(ObjectsCase):
 
     def test_compliance_needs_a_typed_confirmation_and_can_only_be_extended(self):
         until = in_days(2) + datetime.timedelta(milliseconds=250)
-        self.put("a", ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate=until)
+        self.put("a")
+        # In an upload's header, boto3 would drop the milliseconds.
+        retention = {"Mode": "GOVERNANCE", "RetainUntilDate": until}
+        self.s3.put_object_retention(Bucket=self.name, Key="a", Retention=retention)
         self.sign_in()
         self.browse(key="a")
         self.edit("COMPLIANCE")
