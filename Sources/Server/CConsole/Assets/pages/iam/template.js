@@ -63,4 +63,8 @@ async function addTemplate(editor) {
 
 /** @param {HTMLTextAreaElement} editor */
 export const templateButton = editor =>
-	button('Add from a template', {icon: 'plus', small: true, onclick: () => addTemplate(editor)})
+	button('Add from a template', {
+		icon: 'plus',
+		small: true,
+		onclick: () => void addTemplate(editor)
+	})
