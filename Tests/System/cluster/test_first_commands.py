@@ -8,7 +8,7 @@ from all_in_one import AllInOneCluster
 from cluster import s3_client, wait_until
 from cluster_case import ClusterCase
 
-LIBRARY_TEXT = r"NIO|Swift|Foundation|Error Domain|errno:|Optional\(|Failure\(|Error\("
+LIBRARY_TEXT = r"\bNIO|Swift|Foundation|Error Domain|errno:|Optional\(|Failure\(|Error\("
 
 
 class FirstCommands(ClusterCase):

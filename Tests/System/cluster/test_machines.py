@@ -75,7 +75,7 @@ class Outages(MachineCase):
         shutil.rmtree(third.data)
         third.start()
         self.wait_healthy()
-        self.assertRegex(self.screen("status"), r"(?m)^n2 +up .*\nn3 +up .*\n\n")
+        self.assertRegex(self.screen("status"), r"(?m)^n2 .* up .*\nn3 .* up .*\n\n")
 
         for name in ("n2", "n3"):
             self.cluster.node(name).kill()

@@ -37,7 +37,8 @@ export function nodesCard(signal) {
 			return notice('danger', 'Disks cannot be changed now', 'The overview says why.')
 		if (isSingle) return disksTable(nodes, refresh)
 		if (status.isStale) {
-			const text = 'Machines cannot be changed without a quorum. The overview says how to restore it.'
+			const text =
+				'Machines cannot be changed without a quorum. The overview says how to restore it.'
 			return notice('danger', 'The cluster has no leader', text)
 		}
 		return table({
