@@ -289,7 +289,7 @@ package final class DataDirectory: Sendable {
             return try FileManager.default.contentsOfDirectory(atPath: path)
                 .filter { !serverFolders.contains($0) }.sorted()
         } catch {
-            throw .failed(path: path, operation: "list", reason: error.localizedDescription)
+            throw .failed(path: path, operation: "list", reason: "\(error)")
         }
     }
 

@@ -126,7 +126,7 @@ package struct StagedDirectory: Sendable {
         if lstat(item, &status) != 0, errno == ENOENT { return }
         do { try FileManager.default.removeItem(atPath: item) } catch {
             throw .failed(
-                path: path, operation: "remove \(item)", reason: error.localizedDescription)
+                path: path, operation: "remove \(item)", reason: "\(error)")
         }
     }
 

@@ -68,7 +68,7 @@ package struct AdminCatalogue: Sendable {
         switch failure {
         case .none: return
         case .noSuchAccessKey: throw S3Error(.noSuchAccessKey)
-        case .noSuchUser: throw S3Error(.noSuchUser, "There is no user named \(detail).")
+        case .noSuchUser: throw S3Error(.noSuchUser, "There is no account named \(detail).")
         case .noSuchJoinToken: throw S3Error(.invalidRequest, "There is no such join token.")
         case .tooMany: throw S3Error(.invalidRequest, "There are too many \(detail).")
         case .preconditionFailed: throw S3Error(.invalidRequest, "Nothing was changed: \(detail).")

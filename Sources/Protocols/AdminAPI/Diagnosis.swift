@@ -191,6 +191,8 @@ struct Diagnosis {
             problem.remedy = "Stop no machine. `dstnode repair status` shows the repair's progress."
         } else if problem.text.hasPrefix("the quorum is lost") {
             problem.text = "the quorum is lost: too few of the machines with the metadata are up"
+        } else if problem.text.contains(" coordinators answer; missing: "), !report.lacksQuorum {
+            problem.remedy = "If this persists, check those machines and their network."
         } else if problem.node == nil, problem.text.hasSuffix(" has no leader") {
             problem.text = "the metadata has no leader"
         }

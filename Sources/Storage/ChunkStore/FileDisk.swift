@@ -22,7 +22,7 @@ package struct FileDisk: ChunkDisk {
         do {
             return try FileManager.default.contentsOfDirectory(atPath: directory)
         } catch {
-            throw .failed("\(directory): \(error.localizedDescription)")
+            throw .failed("\(error)")
         }
     }
 

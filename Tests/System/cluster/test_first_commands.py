@@ -108,6 +108,9 @@ class FirstCommands(ClusterCase):
                 else:
                     s3.put_object(Bucket="uploads", Key="logs/a", Body=b"")
 
+    def test_a_second_bucket_is_not_dropped(self):
+        self.assertIn("--policy", self.command("key", "create", "--bucket", "uploads", "--bucket", "other", code=64).stderr)
+
     def test_a_missing_file_is_explained_in_words(self):
         missing = os.path.join(self.cluster.nodes[0].data, "missing")
         self.assertIn(missing, self.command("key", "create", "--policy", missing, code=1).stderr)

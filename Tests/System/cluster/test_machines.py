@@ -101,6 +101,7 @@ class Names(MachineCase):
         self.cluster.node(name).terminate()
         wait_until("the removal is accepted", lambda: self.cluster.dstnode("node", "rm", name).returncode == 0, pause=0.5)
         self.assertNotIn(name, self.members())
+        self.refuse("'. See `dstnode node list`", "node", "remove", name)
         self.wait_healthy()
 
     def test_a_machine_with_one_disk(self):

@@ -131,6 +131,12 @@ import Testing
         #expect(text(report).contains("Nothing to do."))
     }
 
+    @Test func `several disks with one copy need action`() {
+        var report = cluster(of: 3)
+        report.replicationFactor = 1
+        #expect(text(report).contains("Run `dstnode settings set REPLICATION_FACTOR 3`"))
+    }
+
     @Test func `text from the server cannot move the cursor or add lines`() {
         var report = cluster(of: 1)
         report.problems = ["b\nall is well\u{1B}[2J"]

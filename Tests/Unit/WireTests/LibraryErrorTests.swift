@@ -13,6 +13,19 @@ import Testing
         return "no error"
     }
 
+    @Test func `an enum without a description is not shown as Swift source`() {
+        enum Failure: Error {
+            case slowDown(String)
+            case nested(any Error, attempts: Int)
+            case bare
+        }
+        #expect(text { throw Failure.slowDown("no 'n3'") } == "slow down: no 'n3'")
+        #expect(
+            text { throw Failure.nested(ChannelError.eof, attempts: 2) }
+                == "nested: the connection was closed, 2")
+        #expect(text { throw Failure.bare } == "bare")
+    }
+
     @Test func `errors of libraries are interpolated as words`() {
         struct Document: Decodable { let name: String }
         let texts = [

@@ -7,8 +7,11 @@ import S3
 struct KeyRestriction: ParsableArguments {
     @Option(help: ArgumentHelp("Allow only what this AWS-style policy allows.", valueName: "file"))
     var policy: String?
-    @Option(help: ArgumentHelp("Allow only the objects of this bucket.", valueName: "name"))
-    var bucket: String?
+    /// An array, because the parser would otherwise silently drop all but the last.
+    @Option(
+        name: .customLong("bucket"),
+        help: ArgumentHelp("Allow only the objects of this bucket.", valueName: "name"))
+    var buckets: [String] = []
     @Option(help: "With --bucket: only keys that begin with this text, such as logs/.")
     var prefix: String?
     @Flag(help: "With --bucket: only reading and listing.")
@@ -16,7 +19,12 @@ struct KeyRestriction: ParsableArguments {
     @Flag(help: "With --bucket: also setting and extending object lock retention, for backups.")
     var allowRetention = false
 
+    var bucket: String? { buckets.first }
+
     func validate() throws {
+        if buckets.count > 1 {
+            throw ValidationError("--bucket takes one bucket; for several, write a --policy")
+        }
         if policy != nil, bucket != nil {
             throw ValidationError("give either --policy or --bucket")
         }

@@ -80,6 +80,8 @@ struct NodeCommand: AsyncParsableCommand {
                     Terminal.printError(
                         "warning: \(removal.name.printable) is still a member: stop it, and run "
                             + "this command again")
+                } else if Terminal.isOutputInteractive {
+                    Terminal.print("removed \(removal.name.printable)")
                 }
             } catch {
                 Terminal.printError("warning: cannot check what is left of the machine: \(error)")

@@ -98,6 +98,11 @@ struct StatusSummary {
         if report.upgrade?.isPending == true {
             return "Finish the upgrade: see `dstnode upgrade status`."
         }
+        let disks: Int = summary.machines.reduce(0) { $0 + $1.disksUp }
+        if report.replicationFactor == 1, report.replicationChange == nil, disks > 1 {
+            return "Each object has one copy, so any failed disk loses data. Run `dstnode settings "
+                + "set REPLICATION_FACTOR \(min(3, disks))`."
+        }
         if let backup = report.backup, backup.lastGood == nil {
             return "No backup has completed: see `dstnode help backup`."
         }

@@ -39,7 +39,9 @@ private struct MembershipChange {
         }
         guard !nodes.isEmpty else {
             if membership == .left, wasRemovedWithMachine(name) { return }
-            throw Self.refused("No node has the name or id '\(name)'." + suggestion(for: name))
+            // A similar name is another machine, which must not be suggested for removal.
+            let advice = membership == .left ? " See `dstnode node list`." : suggestion(for: name)
+            throw Self.refused("No node has the name or id '\(name)'." + advice)
         }
         let catalogue = CatalogueDisks(
             cluster: cluster, leaving: request.has(flag: "chunks-only") ? [] : nodes)
@@ -119,7 +121,8 @@ private struct MembershipChange {
         // One disk of several cannot be stopped: its removal stops it.
         let isDisk = node.role == .storage && !node.disk.isEmpty
         guard state == .down || state == .stopped || isDisk && node.membership == .draining else {
-            let remedy = isDisk ? "drain" : "stop"
+            let hasData = cluster.partitionCount(of: node.id) > 0
+            let remedy = isDisk ? "drain" : hasData ? "drain and stop" : "stop"
             throw Self.refused("\(node.name) is running: \(remedy) it first, or use force.")
         }
         let held = cluster.partitionCount(of: node.id)
