@@ -135,7 +135,7 @@ class Operations(OperationsCase):
     def test_other_routes_name_the_equivalent(self):
         for line, equivalent in {
             "admin service stop s": "SIGTERM",
-            "admin service freeze s": "dstnode user disable",
+            "admin service freeze s": "dstnode account disable",
             "admin config set s api requests_max=1": "dstnode config",
             "admin heal s": "dstnode repair",
             "admin decommission status s": "dstnode node",
