@@ -29,7 +29,7 @@ def helps(*command):
     text = call(DSTNODE, "help", *command, env={**plain_environment(), "COLUMNS": "1000"})
     yield command, text
     for name in re.findall(
-        r"^  ([a-z][a-z-]*)(?: \(default\))?  ", text.partition("SUBCOMMANDS:")[2], re.MULTILINE
+        r"^  ([a-z][a-z-]*)(?:, [a-z]+)*(?: \(default\))?  ", text.partition("SUBCOMMANDS:")[2], re.MULTILINE
     ):
         yield from helps(*command, name)
 

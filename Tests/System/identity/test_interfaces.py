@@ -16,15 +16,16 @@ RECORD = Path(__file__).resolve().parents[2] / "Fixtures/interfaces.txt"
 
 def flags(command, parents=()):
     """Each setting is a flag of `start`."""
-    path = (*parents, command["commandName"])
     names = {
         ("--" if name["kind"] == "long" else "-") + name["name"] + ("=" if argument["kind"] == "option" else "")
         for argument in command.get("arguments", [])
         for name in argument.get("names", [])
     }
-    yield " ".join(path), names
-    for child in command.get("subcommands", []):
-        yield from flags(child, path)
+    for word in [command["commandName"], *command.get("aliases", [])]:
+        path = (*parents, word)
+        yield " ".join(path), names
+        for child in command.get("subcommands", []):
+            yield from flags(child, path)
 
 
 class Interfaces(RightsCase):
