@@ -82,7 +82,7 @@ class Repair(unittest.TestCase):
         lost = self.cluster.node("s3")
         lost.kill()
 
-        waiting = self.wait_for_blocker("REPAIR_DELAY (10s): s3 is down")
+        waiting = self.wait_for_blocker("REPAIR_DELAY (10s): s3 is down, and no other disk can take its copies")
         self.assertAlmostEqual(waiting["awaitingDelay"]["chunks"], count, delta=1)
         self.assertTrue(waiting["left"]["isEstimate"])
         self.assertNotIn("estimatedSeconds", waiting)

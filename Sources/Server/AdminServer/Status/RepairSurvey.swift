@@ -127,13 +127,12 @@ struct RepairSurvey {
             node.isMember && !moves.down.contains { $0.node == node.id.data }
         }
         var blockers = moves.down.map { down in
-            guard remaining >= state.targetReplicationFactor else {
-                return "\(names([down.node])) is down, and no other disk can take its copies: "
-                    + "start it, or add a storage node"
-            }
-            return
-                "waiting for REPAIR_DELAY (\(delay)): \(names([down.node])) is down, and its copies "
-                + "are rebuilt in about \(down.lostInMs / 1000 + 1) s unless it returns"
+            let outlook: String =
+                remaining < state.targetReplicationFactor
+                ? "no other disk can take its copies: start it, or add a storage node"
+                : "its copies are rebuilt in about \(down.lostInMs / 1000 + 1) s unless it returns"
+            return "waiting for REPAIR_DELAY (\(delay)): \(names([down.node])) is down, and "
+                + outlook
         }
         if moves.noDestination > 0 {
             let members = state.nodes(of: .storage).count(where: \.isMember)
