@@ -194,6 +194,6 @@ func failure(_ body: () async throws -> some Any) async -> String {
         _ = try await body()
         return "none"
     } catch {
-        return String("\(error)".prefix { $0 != "(" })
+        return String(String(describing: error).prefix { $0 != "(" })
     }
 }
