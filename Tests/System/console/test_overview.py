@@ -142,7 +142,7 @@ class OverviewOfThreeMachines(ConsoleCase):
 
         self.open("#/operations")
         expect(main.get_by_role("table", name="Machines", exact=True).locator("tbody tr")).to_have_count(3)
-        self.click("Remove n3")
+        main.get_by_role("button", name="Remove n3").click()
         dialog = self.page.get_by_role("dialog")
         dialog.get_by_role("textbox").fill("n3")
         dialog.get_by_role("button", name="Remove").click()
