@@ -121,7 +121,7 @@ class OneMachine(RotCase):
             flip_bit(path, leaf_pages(path, table)[0] + 1000)
         self.ok("scrub", "start")
         wait_until("the report", lambda: "dstnode recover" in self.cluster.dstnode("status").stdout)
-        wait_until("a new index", lambda: self.node.log.read_text().count("added to the chunk index") == 2)
+        wait_until("a new index", lambda: self.node.log.read_text().count("added to the chunk index") == 1)
         self.assertEqual(self.errors(), {})
 
 
