@@ -84,6 +84,13 @@ class Outages(MachineCase):
         self.assertRegex(text, r"Unavailable: 3 problems - n2 is down .* - n3 is down .*`dstnode recover`")
         self.assertIn("Service: Reads and writes fail.", text)
 
+    def test_a_rebuild_is_announced_if_a_machine_can_take_the_data(self):
+        self.start(4)
+        self.cluster.node("n4").kill()
+        self.assertIn("its data is rebuilt elsewhere", self.wait_for_problems("n4 is down"))
+        countdown = r"n4-storage is down, and its copies are rebuilt in about \d+ s"
+        wait_until("the countdown", lambda: re.search(countdown, self.cluster.dstnode("repair", "status").stdout))
+
     def test_a_failed_disk_is_one_problem(self):
         self.start(1, disks=4)
         shutil.rmtree(f"{self.cluster.nodes[0].data}-disk2")
