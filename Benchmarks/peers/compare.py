@@ -1,5 +1,6 @@
-"""Measures dstorage, MinIO, SeaweedFS and Garage in turn on this machine, and prints Markdown.
+"""Measures dstorage, MinIO, SeaweedFS and Garage on this machine, and prints Markdown.
 
+The stores run at once and take turns at each workload, so that a ratio comes from the same minute.
 The peers come from PATH (minio, weed, garage), or else micromamba installs them in .build/peers.
 A failed measurement ends the run. docs/performance.md lists what is not like for like.
 """
@@ -13,13 +14,16 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable
-from contextlib import closing
-from dataclasses import dataclass, replace
+from contextlib import ExitStack, closing
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from statistics import geometric_mean, median
 
+from applications import JOBS, Job
+from machine_limits import Machine
+from report import AnyWorkload, Limits, Result, comparison
 from s3_connection import MIB, BenchError
+from slow_network import delay_packets
 from stores import (
     DSTORAGE,
     LAYOUTS,
@@ -30,109 +34,129 @@ from stores import (
     start_dstorage,
     start_single_minio,
 )
-from workloads import READS, WRITES, Bucket, Sample, Workload
+from streams import STREAM_READS, STREAM_WRITES
+from workloads import READS, WRITES, Bucket, Workload
 
-# A ratio within this factor of 1 counts as level. docs/performance.md gives its basis.
-NOISE: float = 4 / 3
 # To settle, and again to measure.
 IDLE_SECONDS = 10
+# The longest wait for the background work that a store does after its turn.
+SETTLE_SECONDS = 10
 
 
-@dataclass(frozen=True)
-class Result:
-    name: str
-    version: str
-    samples: dict[Workload, list[Sample]]
-    costs: dict[str, str]
-
-    def rate(self, workload: Workload) -> float:
-        return median(sample.rate for sample in self.samples[workload])
+def workspace(binary: Path, options: argparse.Namespace, stack: ExitStack) -> Processes:
+    directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="dst-peers-", dir=options.directory))
+    nodes = stack.enter_context(closing(Processes(binary, Path(directory).resolve(), not options.no_sync)))
+    if options.flush_delay or options.seek_delay:
+        nodes.slow_down_disks(options.flush_delay, options.seek_delay)
+    return nodes
 
 
-def measure(store: Store, nodes: Processes, options: argparse.Namespace) -> Result:
+def start(store: Store, nodes: Processes, options: argparse.Namespace) -> Bucket:
     print(f"{store.name}: starting", file=sys.stderr)
-    rounds, seconds = options.rounds, options.seconds
     if options.encrypted:
         nodes.create_certificate()
-    if options.flush_delay:
-        nodes.delay_flushes(options.flush_delay)
-    bucket = Bucket(store.start(nodes), nodes.tls)
+    bucket = Bucket(store.start(nodes), nodes)
     # A new cluster can pass its health checks before it accepts writes.
     nodes.wait_for(bucket.create)
     nodes.wait_for(bucket.fill)
     if options.encrypted:
         bucket.check_encrypted()
+    return bucket
+
+
+def measure_idle(results: list[Result]) -> None:
     time.sleep(IDLE_SECONDS)
-    cpu_before_idle, _ = nodes.usage()
+    before = [result.bucket.nodes.usage()[0] for result in results]
     time.sleep(IDLE_SECONDS)
-    cpu_before_load, resident = nodes.usage()
-    client_before_load = time.process_time()
-    samples: dict[Workload, list[Sample]] = {}
+    for result, earlier in zip(results, before, strict=True):
+        cpu, resident = result.bucket.nodes.usage()
+        result.costs["processes"] = str(len(result.bucket.nodes.running))
+        result.costs["idle CPU, % of one core"] = f"{100 * (cpu - earlier) / IDLE_SECONDS:.1f}"
+        result.costs["idle resident memory, MiB"] = f"{resident / MIB:,.0f}"
+
+
+def settle(nodes: Processes) -> None:
+    """Waits until the store uses less than a fifth of a core."""
+    os.sync()
+    for _ in range(4 * SETTLE_SECONDS):
+        before, _ = nodes.usage()
+        time.sleep(0.25)
+        if nodes.usage()[0] - before < 0.05:
+            return
+
+
+def take_turns(
+    workload: AnyWorkload, results: list[Result], machine: Machine, limits: Limits, options: argparse.Namespace
+) -> None:
+    print(workload.name, file=sys.stderr)
+    for number in range(options.rounds):
+        first = number % len(results)
+        for result in results[first:] + results[:first]:
+            try:
+                sample = workload.measure(result.bucket, options.seconds)
+            except (BenchError, OSError) as error:
+                raise BenchError(f"{result.name}: {error}") from error
+            result.samples.setdefault(workload, []).append(sample)
+            settle(result.bucket.nodes)
+        if not isinstance(workload, Workload):
+            limits.setdefault(workload, []).append(workload.limits(machine))
+
+
+def compare(ours: list[Store], peers: list[Store], options: argparse.Namespace) -> None:
     # Reads go first, because writes leave background work behind that would slow them.
-    for name, workloads in (("reads", READS), ("writes", WRITES))[options.writes_only:]:
-        for number in range(1, rounds + 1):
-            print(f"{store.name}: {name}, round {number} of {rounds}", file=sys.stderr)
+    reads: list[AnyWorkload] = [] if options.writes_only else [*READS, *STREAM_READS]
+    every: list[AnyWorkload] = [*reads, *STREAM_WRITES, *JOBS, *WRITES]
+    if not (workloads := [one for one in every if re.search(options.workloads, one.name)]):
+        raise BenchError("no workload has such a name")
+    # Install everything now, because a slow network has no route to the outside.
+    binaries = {store: store.find_binary() for store in (*ours, *peers)}
+    for job in workloads:
+        if isinstance(job, Job):
+            job.install()
+    limits: Limits = {}
+    with ExitStack() as stack:
+        machine = Machine(workspace(Path(), options, stack))
+        if options.round_trip:
+            delay_packets(machine.scratch.directory, options.round_trip, stack)
+        stores = {store: workspace(binary, options, stack) for store, binary in binaries.items()}
+        try:
+            results = [Result(store.name, start(store, nodes, options)) for store, nodes in stores.items()]
+            if not options.workloads:
+                measure_idle(results)
             for workload in workloads:
-                samples.setdefault(workload, []).append(workload.measure(bucket, seconds))
-    bucket.verify_last_writes()
-    nodes.check_running()
-    idle = (cpu_before_load - cpu_before_idle) / IDLE_SECONDS
-    client, servers = time.process_time() - client_before_load, nodes.usage()[0] - cpu_before_load
-    costs = {
-        "processes": str(len(nodes.running)),
-        "idle CPU, % of one core": f"{100 * idle:.1f}",
-        "idle resident memory, MiB": f"{resident / MIB:,.0f}",
-        "the client's share of CPU time under load, %": f"{100 * client / (client + servers):.0f}",
-    }
-    return Result(store.name, store.version(nodes), samples, costs)
+                take_turns(workload, results, machine, limits, options)
+            for result in results:
+                result.bucket.verify_last_writes()
+                result.bucket.nodes.check_running()
+        except (BenchError, OSError) as error:
+            logs = "".join(f"\nlogs of {store.name}: {nodes.keep_logs()}" for store, nodes in stores.items())
+            raise BenchError(f"{error}{logs}") from error
+        for own in results[:len(ours)]:
+            print(comparison(own, results[len(ours):], limits), end="\n\n")
+        print(conditions([f"{store.name} {store.version(nodes)}" for store, nodes in stores.items()], options))
 
 
-def table(headings: list[str], rows: list[list[str]]) -> str:
-    lines = ["| " + " | ".join(cells) + " |" for cells in [headings, *rows]]
-    lines.insert(1, "|---|" + "--:|" * (len(headings) - 1))
-    return "\n".join(lines)
-
-
-def comparison(results: list[Result]) -> str:
-    ours, *peers = results
-    names = [result.name for result in results]
-    ratios, rows = [], []
-    for workload in ours.samples:
-        ratios.append(ours.rate(workload) / max(peer.rate(workload) for peer in peers))
-        times = sorted(1000 * t for sample in ours.samples[workload] for t in sample.latencies)
-        rows.append([
-            workload.name, str(workload.connections), workload.unit,
-            *(f"{result.rate(workload):,.0f}" for result in results),
-            f"{ratios[-1]:.2f}", f"{median(times):.1f} / {times[len(times) * 99 // 100]:.1f}",
-        ])
-    verdict = (
-        f"{ours.name} is ahead in {sum(one > NOISE for one in ratios)} and behind in "
-        f"{sum(one < 1 / NOISE for one in ratios)} of {len(ratios)} workloads, and level in the others. "
-        "The geometric mean of its rate over the best other store's is "
-        f"{geometric_mean(ratios):.2f}."
-    )
-    headings = ["workload", "connections", "unit", *names, "ratio to best"]
-    rates = table([*headings, "dstorage median / p99, ms"], rows)
-    costs = [[name, *(result.costs[name] for result in results)] for name in ours.costs]
-    return "\n\n".join([verdict, rates, table(["cost", *names], costs)])
-
-
-def conditions(results: list[Result], options: argparse.Namespace) -> str:
+def conditions(versions: list[str], options: argparse.Namespace) -> str:
     model = re.search(r"model name\s*: (.+)", Path("/proc/cpuinfo").read_text())
     file_system = subprocess.check_output(["df", "--output=fstype", options.directory], text=True)
     lines = [
-        "Versions: " + ", ".join(f"{result.name} {result.version}" for result in results) + ".",
+        f"Versions: {', '.join(versions)}.",
         f"Machine: {os.cpu_count()} CPUs ({model[1] if model else os.uname().machine}), "
         + f"with the data on {file_system.split()[-1]}.",
-        f"Each rate is the median of {options.rounds} rounds of {options.seconds:g} s.",
+        f"Each rate and ratio is the median of {options.rounds} rounds, and the spread is that of the ratios.",
         "SeaweedFS and Garage do not sync, as they are shipped; dstorage and MinIO always do."
         if options.no_sync
         else "All stores sync before they answer a PUT. As shipped, SeaweedFS and Garage do not.",
     ]
     if options.encrypted:
         lines.append("Clients use HTTPS. Both stores use TLS between nodes, and encrypt objects at rest.")
-    if options.flush_delay:
-        lines.append(f"Each data directory is an XFS volume whose flushes take {options.flush_delay:g} ms.")
+    if options.round_trip:
+        lines.append(f"A round trip between any two processes takes {options.round_trip:g} ms more.")
+    if options.flush_delay or options.seek_delay:
+        lines.append(
+            f"Each data directory is an XFS volume whose flushes take {options.flush_delay:g} ms, "
+            f"and whose seeks take {options.seek_delay:g} ms."
+        )
     elif "minio" in options.only and is_on_root_disk(options.directory):
         lines.append("On the root file system, MinIO runs in CI mode, with smaller buffer pools.")
     return "\n".join(lines)
@@ -145,7 +169,7 @@ def parse_options(parser: argparse.ArgumentParser) -> argparse.Namespace:
     add("--seconds", type=float, default=1.5, help="length of one measurement (default: 1.5)")
     add(
         "--directory", type=Path, default=Path("/var/tmp"),
-        help="for temporary data, on ext4 or XFS with 15 GB free or more (default: /var/tmp)",
+        help="for temporary data, on ext4 or XFS with 30 GB free or more (default: /var/tmp)",
     )
     options = parser.parse_args()
     if options.rounds < 1 or not 0 < options.seconds <= 60:
@@ -167,6 +191,16 @@ def main() -> None:
         "--flush-delay", type=float, default=0, metavar="MS",
         help="give each node a disk whose flushes take this long, as in a cloud (needs root)",
     )
+    add(
+        "--seek-delay", type=float, default=0, metavar="MS",
+        help="give each node a hard disk of 200 MB/s whose seeks take this long (needs root)",
+    )
+    add(
+        "--round-trip", type=float, default=0, metavar="MS",
+        help="add this to each round trip between two processes (needs root)",
+    )
+    add("--workloads", default="", metavar="REGEX", help="measure only the workloads whose names match")
+    add("--baseline", metavar="DSTNODE", help="compare with this other build, as with a peer")
     add("--writes-only", action="store_true", help="leave out the workloads that only read")
     add("--direct-reads", action="store_true", help="also measure the last profile with DIRECT_READS")
     add("--no-sync", action="store_true", help="run SeaweedFS and Garage without syncs, as shipped")
@@ -182,8 +216,8 @@ def main() -> None:
     options.only = options.only or (["minio"] if options.encrypted else list(PEERS))
     if options.encrypted and options.only != ["minio"]:
         parser.error("--encrypted compares with MinIO only")
-    if not 0 <= options.flush_delay <= 100:
-        parser.error("--flush-delay must be from 0 to 100")
+    if not all(0 <= delay <= 100 for delay in (options.flush_delay, options.seek_delay, options.round_trip)):
+        parser.error("a delay must be from 0 to 100 ms")
     ours = [
         replace(
             DSTORAGE, name="dstorage" if profile == "off" else f"dstorage {profile}",
@@ -196,25 +230,14 @@ def main() -> None:
             start_dstorage, layout=options.layout, ERASURE_CODING=options.erasure_coding[-1], DIRECT_READS="true",
         )
         ours.append(replace(DSTORAGE, name=f"{ours[-1].name}, direct", start=start))
-    stores = [*ours, *(PEERS[name] for name in options.only)]
+    peers = [PEERS[name] for name in options.only]
     if options.layout == "single":
         if options.erasure_coding != ["off"] or options.only != ["minio"]:
             parser.error("--layout single needs --only minio, and has no erasure coding")
-        stores[-1] = replace(stores[-1], start=start_single_minio)
-    binaries = {store: store.find_binary() for store in stores}
-    results = []
-    for store, binary in binaries.items():
-        with (
-            tempfile.TemporaryDirectory(prefix="dst-peers-", dir=options.directory) as directory,
-            closing(Processes(binary, Path(directory).resolve(), not options.no_sync)) as nodes,
-        ):
-            try:
-                results.append(measure(store, nodes, options))
-            except (BenchError, OSError) as error:
-                raise BenchError(f"{store.name}: {error}\nlogs: {nodes.keep_logs()}") from error
-    for own in results[:len(ours)]:
-        print(comparison([own, *results[len(ours):]]), end="\n\n")
-    print(conditions(results, options))
+        peers = [replace(peers[0], start=start_single_minio)]
+    if options.baseline:
+        peers.insert(0, replace(ours[-1], name="baseline", program=options.baseline))
+    compare(ours, peers, options)
 
 
 def run(benchmark: Callable[[], None]) -> None:

@@ -14,7 +14,8 @@ from functools import partial
 from pathlib import Path
 from statistics import median
 
-from compare import parse_options, run, table
+from compare import parse_options, run
+from report import table
 from s3_connection import KIB, MIB, BenchError, Connection
 from stores import DSTORAGE, PEERS, Processes, Store, http_get, start_dstorage
 from workloads import READS, WRITES, Bucket, Workload
@@ -28,7 +29,7 @@ def start(store: Store, parent: Path, stack: ExitStack) -> tuple[Processes, Buck
     directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="dst-peers-", dir=parent))
     nodes = Processes(store.find_binary(), Path(directory).resolve(), syncs=True)
     stack.callback(nodes.close)
-    bucket = Bucket(store.start(nodes))
+    bucket = Bucket(store.start(nodes), nodes)
     nodes.wait_for(bucket.create)
     if store is CODED:
         nodes.wait_for(check_coded, bucket)

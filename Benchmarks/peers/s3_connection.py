@@ -24,8 +24,10 @@ ACCESS_KEY, SECRET_KEY = "GK" + secrets.token_hex(12), secrets.token_hex(32)
 
 _SIGNED_AT = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
 _SCOPE = f"{_SIGNED_AT[:8]}/{REGION}/s3/aws4_request"
-_POOL = os.urandom(65 * MIB)
+_POOL = os.urandom(129 * MIB)
 _OFFSETS = count()
+
+Pairs = tuple[tuple[str, str], ...]
 
 
 class BenchError(Exception):
@@ -34,7 +36,7 @@ class BenchError(Exception):
 
 @dataclass(frozen=True)
 class Body:
-    """Up to 64 MiB of a random pool. Each starts elsewhere, so that no two share a block."""
+    """Up to 128 MiB of a random pool. Each starts elsewhere, so that no two share a block."""
 
     offset: int
     size: int
@@ -55,17 +57,19 @@ class Response:
 
 
 @lru_cache(maxsize=4096)
-def _presigned(method: str, host: str, key: str, query: tuple[tuple[str, str], ...]) -> str:
+def _presigned(method: str, key: str, query: Pairs, headers: Pairs) -> str:
+    names = ";".join(name for name, _ in headers)
     path = f"/{BUCKET}/{key}".rstrip("/")
     parameters = {
         "X-Amz-Algorithm": "AWS4-HMAC-SHA256",
         "X-Amz-Credential": f"{ACCESS_KEY}/{_SCOPE}",
         "X-Amz-Date": _SIGNED_AT,
         "X-Amz-Expires": "86400",
-        "X-Amz-SignedHeaders": "host",
+        "X-Amz-SignedHeaders": names,
     }
     encoded = urlencode(sorted([*parameters.items(), *query]), quote_via=quote)
-    canonical = f"{method}\n{path}\n{encoded}\nhost:{host}\n\nhost\nUNSIGNED-PAYLOAD"
+    lines = "".join(f"{name}:{value}\n" for name, value in headers)
+    canonical = f"{method}\n{path}\n{encoded}\n{lines}\n{names}\nUNSIGNED-PAYLOAD"
     digest = hashlib.sha256(canonical.encode()).hexdigest()
     signature = f"AWS4{SECRET_KEY}".encode()
     for text in [*_SCOPE.split("/"), f"AWS4-HMAC-SHA256\n{_SIGNED_AT}\n{_SCOPE}\n{digest}"]:
@@ -96,10 +100,19 @@ class Connection:
         headers = self._exchange(method, key, query or {}, content)
         return Response(headers, b"" if method == "HEAD" else b"".join(self._blocks(headers)))
 
-    def verify(self, key: str, expected: Body) -> None:
-        """Downloads an object and compares every byte."""
+    def copy(self, source: str, key: str) -> None:
+        headers = self._exchange("PUT", key, {}, b"", (("x-amz-copy-source", f"/{BUCKET}/{source}"),))
+        if b"<CopyObjectResult" not in (result := b"".join(self._blocks(headers))):
+            raise BenchError(f"copying {source} failed: {result!r}")
+
+    def verify(self, key: str, expected: Body, part: range | None = None) -> None:
+        """Downloads an object, or a part of it, and compares every byte."""
+        extra: Pairs = ()
+        if part:
+            extra = (("range", f"bytes={part[0]}-{part[-1]}"),)
+            expected = Body(expected.offset + part.start, len(part))
         received = 0
-        for block in self._blocks(self._exchange("GET", key, {}, b"")):
+        for block in self._blocks(self._exchange("GET", key, {}, b"", extra)):
             if not _POOL.startswith(block, expected.offset + received):
                 raise BenchError(f"GET {key} returned wrong bytes")
             received += len(block)
@@ -107,10 +120,11 @@ class Connection:
             raise BenchError(f"GET {key} returned {received} of {expected.size} bytes")
 
     def _exchange(
-        self, method: str, key: str, query: dict[str, str], content: bytes | memoryview
+        self, method: str, key: str, query: dict[str, str], content: bytes | memoryview, extra: Pairs = ()
     ) -> dict[bytes, bytes]:
-        target = _presigned(method, self._host, key, tuple(query.items()))
-        head = f"{method} {target} HTTP/1.1\r\nHost: {self._host}\r\n"
+        signed = (("host", self._host), *extra)
+        head = f"{method} {_presigned(method, key, tuple(query.items()), signed)} HTTP/1.1\r\n"
+        head += "".join(f"{name}: {value}\r\n" for name, value in signed)
         head += f"Content-Length: {len(content)}\r\n\r\n"
         self._socket.sendall(head.encode(), self._more if content else 0)
         if content:

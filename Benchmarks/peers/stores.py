@@ -11,7 +11,7 @@ import ssl
 import subprocess
 import time
 from collections.abc import Callable
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from itertools import combinations
@@ -72,6 +72,7 @@ class Processes:
         self.tls: ssl.SSLContext | None = None
         self.certificates = directory / "certificates"
         self._disks: SlowDisks | None = None
+        self._data: list[Path] = []
         self._cleanup = ExitStack()
 
     def create_certificate(self) -> None:
@@ -86,8 +87,8 @@ class Processes:
         shutil.copy(public, authorities)
         self.tls = ssl.create_default_context(cafile=public)
 
-    def delay_flushes(self, milliseconds: float) -> None:
-        self._disks = SlowDisks(self.directory, milliseconds, self._cleanup)
+    def slow_down_disks(self, flush_ms: float, seek_ms: float) -> None:
+        self._disks = SlowDisks(self.directory, flush_ms, seek_ms, self._cleanup)
 
     def data(self, name: str) -> Path:
         path = self.directory / name
@@ -95,7 +96,19 @@ class Processes:
             path.mkdir()
             if self._disks:
                 self._disks.mount(path)
+            self._data.append(path)
         return path
+
+    def drop_caches(self) -> None:
+        """Evicts the content of the store's files from the page cache. Their inodes stay cached."""
+        os.sync()
+        for directory in self._data:
+            for folder, _, names in os.walk(directory):
+                for path in (Path(folder, name) for name in names):
+                    with suppress(FileNotFoundError):
+                        if path.is_file():
+                            with path.open("rb", buffering=0) as file:
+                                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
     def start(self, name: str, *arguments: str, **settings: str) -> None:
         with open(self.directory / f"{name}.log", "wb") as log:

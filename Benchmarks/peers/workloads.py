@@ -1,7 +1,6 @@
 """The workloads of the comparison, and how one is measured."""
 
 import random
-import ssl
 import time
 from collections import defaultdict
 from collections.abc import Callable
@@ -12,6 +11,7 @@ from itertools import count
 from xml.etree import ElementTree
 
 from s3_connection import KIB, MIB, BenchError, Body, Connection
+from stores import Processes
 
 # Objects to read, by size. Every store gets the same number, however fast it writes.
 READ_SET = {KIB: 200, 16 * KIB: 64, 128 * KIB: 32, 4 * MIB: 8, 64 * MIB: 2}
@@ -22,8 +22,8 @@ PART_SIZE = 8 * MIB
 class Bucket:
     """The objects in one store, and the operations on them."""
 
-    def __init__(self, port: int, tls: ssl.SSLContext | None = None) -> None:
-        self.port, self._tls = port, tls
+    def __init__(self, port: int, nodes: Processes) -> None:
+        self.port, self.nodes = port, nodes
         self.written: dict[int, list[tuple[str, Body]]] = defaultdict(list)
         self._numbers = count()
         self._readable = {
@@ -32,7 +32,7 @@ class Bucket:
         }
 
     def connect(self) -> closing[Connection]:
-        return closing(Connection(self.port, self._tls))
+        return closing(Connection(self.port, self.nodes.tls))
 
     def check_encrypted(self) -> None:
         with self.connect() as s3:
@@ -58,16 +58,23 @@ class Bucket:
                 for key, body in objects[-2:]:
                     s3.verify(key, body)
 
-    def _new_object(self, size: int) -> tuple[str, Body]:
+    def new_object(self, size: int) -> tuple[str, Body]:
         return f"write/{size}/{next(self._numbers)}", Body.new(size)
 
     def put(self, s3: Connection, size: int) -> None:
-        key, body = self._new_object(size)
+        key, body = self.new_object(size)
         s3.request("PUT", key, content=body.content)
         self.written[size].append((key, body))
 
+    def stored(self, size: int, number: int) -> list[tuple[str, Body]]:
+        """Objects of this size for cold reads. The first call writes them."""
+        with self.connect() as s3:
+            while len(self.written[size]) < number:
+                self.put(s3, size)
+        return self.written[size][:number]
+
     def multipart(self, s3: Connection, size: int) -> None:
-        key, body = self._new_object(size)
+        key, body = self.new_object(size)
         created = ElementTree.fromstring(s3.request("POST", key, {"uploads": ""}).text)
         upload = {"uploadId": created.findtext("{*}UploadId", "")}
         parts = b""
