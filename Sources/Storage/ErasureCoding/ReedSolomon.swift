@@ -105,5 +105,6 @@ package struct ReedSolomon: Sendable {
                 Int32(count), Int32(sources.count), Int32(targets.count),
                 UnsafeMutablePointer(mutating: tables.baseAddress), &inputs, &outputs)
         }
+        dst_clear_upper_registers()
     }
 }
