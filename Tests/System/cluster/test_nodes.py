@@ -92,6 +92,27 @@ class Replaced(NodeCase):
         wait_until("all is well", lambda: self.cluster.status_code() == 0)
 
 
+class LostEarlier(NodeCase):
+    @classmethod
+    def make_cluster(cls):
+        return Cluster("lost-earlier", coordinators=1, storage=4, gateways=1, REPAIR_DELAY="10s")
+
+    def test_a_node_that_was_lost_before_the_leaders_term_can_be_removed(self):
+        """a new leader has never heard from a lost node, and must not take it to be running"""
+        node = self.cluster.node("s3")
+        node.kill()
+        self.cluster.nodes.remove(node)
+        wait_until("s3 holds nothing", lambda: self.report("s3")["partitions"] == 0, 120)
+        self.assertEqual(self.report("s3")["membership"], "lost")
+        coordinator = self.cluster.node("c1")
+        coordinator.kill()
+        coordinator.start()
+        self.cluster.wait_ready()
+        removed = self.dstnode("node", "remove", "s3")
+        self.assertEqual(removed.returncode, 0, removed.stderr)
+        self.assertEqual(self.report("s3")["membership"], "left")
+
+
 class TooFew(NodeCase):
     @classmethod
     def make_cluster(cls):

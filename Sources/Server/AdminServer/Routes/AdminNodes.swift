@@ -120,7 +120,10 @@ private struct MembershipChange {
         let state = cluster.liveness[node.id]?.state ?? .unknown
         // One disk of several cannot be stopped: its removal stops it.
         let isDisk = node.role == .storage && !node.disk.isEmpty
-        guard state == .down || state == .stopped || isDisk && node.membership == .draining else {
+        // A leader does not track the nodes that were lost before its term.
+        let isDown =
+            state == .down || state == .stopped || state == .unknown && node.membership == .lost
+        guard isDown || isDisk && node.membership == .draining else {
             let hasData = cluster.partitionCount(of: node.id) > 0
             let remedy = isDisk ? "drain" : hasData ? "drain and stop" : "stop"
             throw Self.refused("\(node.name) is running: \(remedy) it first, or use force.")
