@@ -8,16 +8,15 @@ import Wire
 /// Polls the report of `dstnode status` for metrics, so that a scrape waits for no coordinator.
 package final class StatusMonitor: Sendable {
     private static let intervalSecondsMin = 5
-    /// How long an unused gateway goes without a poll, and how long a scrape counts as
-    /// use. A poll is its largest idle cost.
+    /// How long an unused gateway of a healthy cluster goes without a poll, which is its largest
+    /// idle cost. A scrape counts as use, so that the next one gets a new report.
     private static let idleMilliseconds: UInt64 = 60_000
-    private static let scrapedMilliseconds: UInt64 = 600_000
 
     private let gateway: Gateway
     private let pool: WirePool
     private let clocks: any Clocks
     private let last = Mutex<ClusterReport?>(nil)
-    private let scrapedUntil = Atomic<UInt64>(0)
+    private let scrapeCount = Atomic<UInt64>(0)
 
     package init(_ gateway: Gateway, pool: WirePool, clocks: any Clocks) {
         self.gateway = gateway
@@ -27,8 +26,7 @@ package final class StatusMonitor: Sendable {
 
     /// `nil` until the first poll has ended.
     package var report: ClusterReport? {
-        scrapedUntil.store(
-            clocks.monotonic.milliseconds + Self.scrapedMilliseconds, ordering: .relaxed)
+        scrapeCount.wrappingAdd(1, ordering: .relaxed)
         return last.withLock { $0 }
     }
 
@@ -54,8 +52,9 @@ package final class StatusMonitor: Sendable {
         }
     }
 
-    private var activity: (revision: UInt64, requests: Int) {
-        (gateway.follower.state.revision, gateway.traffic.current.requests)
+    private var activity: (revision: UInt64, requests: Int, scrapes: UInt64) {
+        let scrapes = scrapeCount.load(ordering: .relaxed)
+        return (gateway.follower.state.revision, gateway.traffic.current.requests, scrapes)
     }
 
     private func mayKeep(_ report: ClusterReport, polledAt: UInt64) -> Bool {
@@ -63,6 +62,5 @@ package final class StatusMonitor: Sendable {
         return gateway.isReady() && gateway.follower.state.areAllMembersUp
             && report.problems.isEmpty && report.nodes.allSatisfy(\.problems.isEmpty)
             && now < polledAt + Self.idleMilliseconds
-            && now >= scrapedUntil.load(ordering: .relaxed)
     }
 }

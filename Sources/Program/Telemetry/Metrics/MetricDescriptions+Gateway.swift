@@ -136,8 +136,9 @@ extension MetricDescriptions {
         scope: """
             Every gateway reports the whole cluster: aggregate with `max`, and \
             the failures tolerated with `min`. The status is that of `dstnode status`, polled \
-            every 5 seconds, or every N seconds with N > 5 gateways up. A value that is unknown, \
-            as without a quorum, is absent.
+            every 5 seconds, or every N seconds with N > 5 gateways up. While the cluster is \
+            healthy and the gateway has no requests, it polls only after each scrape, and at least \
+            once a minute. A value that is unknown, as without a quorum, is absent.
             """,
         metrics: [
             .gauge(

@@ -8,20 +8,20 @@ import Placement
 /// that too many have failed already.
 struct FailureTolerance {
     /// The live nodes that hold one range, partition or chunk.
-    private struct ReplicaSet: Hashable {
+    private struct ReplicaSet {
         let nodes: [NodeID]
         /// How many of them it can lose.
         let spare: Int
     }
 
-    private var sets: Set<ReplicaSet> = []
+    private var sets: [ReplicaSet] = []
 
     /// The failures tolerated before some range loses its quorum.
     init(of groups: [ProtoGroupStatus], live: Set<NodeID>) {
         for group in groups where !group.voters.isEmpty {
             let nodes = group.voters.compactMap { NodeID(bytes: $0) }.filter(live.contains)
             let spare = max(-1, nodes.count - (group.voters.count / 2 + 1))
-            sets.insert(ReplicaSet(nodes: nodes, spare: spare))
+            sets.append(ReplicaSet(nodes: nodes, spare: spare))
         }
     }
 
@@ -35,10 +35,12 @@ struct FailureTolerance {
         of map: some PartitionMap, live: Set<NodeID>, shortfalls: [ProtoPartitionNodes] = [],
         limit: (Redundancy) -> Int = { _ in .max }
     ) {
-        for place in Set(map.allPlaces) where !place.nodes.isEmpty {
-            let redundancy = place.redundancy(counting: live.contains)
+        for place in map.allPlaces where !place.nodes.isEmpty {
+            let areAllLive = place.nodes.allSatisfy(live.contains)
+            let nodes = areAllLive ? place.nodes : place.nodes.filter(live.contains)
+            let redundancy = place.redundancy { areAllLive || live.contains($0) }
             let spare = min(redundancy.lossesTolerated, limit(redundancy))
-            sets.insert(ReplicaSet(nodes: place.nodes.filter(live.contains).sorted(), spare: spare))
+            sets.append(ReplicaSet(nodes: nodes, spare: spare))
         }
         for shortfall in shortfalls {
             guard let id = PartitionID(rawValue: UInt16(clamping: shortfall.partition)),
@@ -48,7 +50,7 @@ struct FailureTolerance {
                 live.contains($0) && !shortfall.nodes.contains($0.data)
             }
             let spare = Redundancy(available: nodes.count, profile: id.profile).lossesTolerated
-            sets.insert(ReplicaSet(nodes: nodes.sorted(), spare: spare))
+            sets.append(ReplicaSet(nodes: nodes, spare: spare))
         }
     }
 
@@ -87,25 +89,45 @@ struct FailureTolerance {
         nodes.map { disks in
             ClusterReport.FailureDomains(
                 disks: disks,
-                machines: count {
-                    state.nodes[$0].flatMap { $0.machine.isEmpty ? nil : $0.machine }
-                },
-                zones: count { state.nodes[$0]?.zone ?? "" })
+                machines: count(in: state) { $0.machine.isEmpty ? nil : $0.machine },
+                zones: count(in: state, unknown: "") { $0.zone })
         }
     }
 
-    /// In the worst case, the domains with the most replica nodes fail first.
+    /// In the worst case, the domains with the most replica nodes fail first. This runs for
+    /// thousands of sets, so it compares numbers and reuses its arrays.
     ///
-    /// - Parameter domain: `nil` for a node that fails alone.
-    private func count(by domain: (NodeID) -> String?) -> Int {
-        sets.map { replicaSet in
+    /// - Parameters:
+    ///   - unknown: The domain of a node that `state` lacks.
+    ///   - domain: `nil` for a node that fails alone.
+    private func count(
+        in state: ClusterState, unknown: String? = nil, by domain: (ClusterState.Node) -> String?
+    ) -> Int {
+        var numbers: [String: Int] = [:]
+        func number(of name: String?) -> Int? {
+            guard let name else { return nil }
+            let number = numbers[name] ?? numbers.count
+            numbers[name] = number
+            return number
+        }
+        let domains = state.nodes.mapValues { number(of: domain($0)) }
+        let ofUnknown = number(of: unknown)
+        var sizes: [(domain: Int?, count: Int)] = []
+        return sets.map { replicaSet -> Int in
             guard replicaSet.spare > 0 else { return replicaSet.spare }
-            let sizes = Dictionary(grouping: replicaSet.nodes, by: domain).flatMap { name, nodes in
-                name == nil ? nodes.map { _ in 1 } : [nodes.count]
+            sizes.removeAll(keepingCapacity: true)
+            for node in replicaSet.nodes {
+                let domain = domains[node] ?? ofUnknown
+                if domain != nil, let index = sizes.firstIndex(where: { $0.domain == domain }) {
+                    sizes[index].count += 1
+                } else {
+                    sizes.append((domain, 1))
+                }
             }
+            sizes.sort { $0.count > $1.count }
             var lost = 0
-            return sizes.sorted(by: >).count { size in
-                lost += size
+            return sizes.count { size in
+                lost += size.count
                 return lost <= replicaSet.spare
             }
         }.min() ?? 0
