@@ -91,8 +91,12 @@ package final class RequestAudit {
 
     private var isRecorded: Bool {
         !isRefusedForSpace
-            && (isDenied || isWrite || record.request.readsHistory
-                || log.configuration.includesReads)
+            && (isDenied || isWrite || log.configuration.includesReads || readsHistory)
+    }
+
+    /// The path comes first, so that an ordinary read needs no record.
+    private var readsHistory: Bool {
+        exchange.head.path.hasPrefix("/-/") && record.request.readsHistory
     }
 
     private var isClientGone: Bool { Task.isCancelled || !exchange.channel.isActive }
