@@ -212,8 +212,7 @@ def lose_machine(rack: Rack) -> Rows:
     disks = [disk for disk in rack.disks() if disk["machine"] == node.name]
     yield "lost machine: held, MiB", f"{sum(disk['usedBytes'] for disk in disks) / MIB:.0f}"
     yield from rebuild(rack, "lost machine", len(disks), lambda: rack.destroy(node))
-    # A new leader knows no state of a disk that was lost before its term, so the removal needs force.
-    rack.run("node", "remove", "--force", node.name)
+    rack.run("node", "remove", node.name)
     rack.wait("a healthy cluster", rack.is_balanced)
 
 

@@ -89,12 +89,12 @@ class Machine:
         """A request and its response pass through a relay, as through a gateway."""
 
         def serve() -> None:
-            for _ in range(count):
+            for _ in range(2 * count):
                 receive(server, 1)
                 server.sendall(content)
 
         def relay() -> None:
-            for _ in range(count):
+            for _ in range(2 * count):
                 receive(front, 1, back)
                 receive(back, size, front)
 
@@ -107,6 +107,8 @@ class Machine:
         with ThreadPoolExecutor(2) as pool, ExitStack() as stack:
             (client, front), (back, server) = connected_pair(stack), connected_pair(stack)
             others = [pool.submit(serve), pool.submit(relay)]
+            # The first pass opens TCP's windows.
+            request()
             seconds = seconds_of(request)
             for other in others:
                 other.result()

@@ -52,6 +52,10 @@ package struct ClusterFinder: Sendable {
         if seeds.isEmpty {
             return (nil, "discovery finds no coordinator; `dstnode discover` shows why")
         }
+        // A coordinator of this process comes first among the seeds, and needs no TLS handshake.
+        if !pool.localCoordinators.isEmpty, case (let cluster?, _) = await probe(seeds[0]) {
+            return (cluster, "")
+        }
         return await withTaskGroup(of: (ClusterID?, ContactProblem).self) { group in
             for address in seeds { group.addTask { await probe(address) } }
             var reasons: [ContactProblem] = []

@@ -36,6 +36,7 @@ package final class ClusterFollower: Sendable {
     private let logger: Logger
     private let shared = Mutex(Shared())
     private let featureVersion: Int
+    private let retryFactor: Int
     /// `nil` on coordinators, which have the catalogue itself.
     package let mark: HighWaterMark?
 
@@ -44,11 +45,14 @@ package final class ClusterFollower: Sendable {
     ///   - addresses: Receives the nodes' addresses; the pool looks them up there.
     ///   - featureVersion: The newest that this binary supports. Simulations pass that of another
     ///     release.
+    ///   - diskCount: Of this process. The followers of many disks search for a leader less often,
+    ///     so that together they do not overload the coordinators during an election.
     package init(
         pool: WirePool, addresses: AddressBook, clocks: any Clocks, logger: Logger,
         seeds: @escaping @Sendable () async -> [String], mark: HighWaterMark? = nil,
-        featureVersion: Int = FeatureVersion.current
+        featureVersion: Int = FeatureVersion.current, diskCount: Int = 1
     ) {
+        retryFactor = ClusterViewLimits.retryFactor(diskCount: diskCount)
         self.mark = mark
         self.featureVersion = featureVersion
         if let mark { pool.incarnation.raise(to: mark.value.incarnation) }
@@ -65,6 +69,9 @@ package final class ClusterFollower: Sendable {
     package func range(of bucket: BucketID) -> RangeID? {
         shared.withLock { $0.state.range(of: bucket) }
     }
+
+    /// Likewise without a copy.
+    package var activeFeatureVersion: Int { shared.withLock { $0.state.featureVersion } }
 
     /// Whether the leader has confirmed the state recently. A decision based on a stale state may
     /// be wrong.
@@ -196,7 +203,8 @@ package final class ClusterFollower: Sendable {
                 var random = Randomness.system
                 let pause = Duration.milliseconds(search.roundEnded(using: &random))
                 try? await clocks.sleep(
-                    for: isStarting ? ClusterViewLimits.startingPause(after: waited) : pause)
+                    for: (isStarting ? ClusterViewLimits.startingPause(after: waited) : pause)
+                        * retryFactor)
                 continue
             }
             if node == slow, isFresh, coordinators.count > 1,
@@ -212,10 +220,15 @@ package final class ClusterFollower: Sendable {
                 slowSince = clocks.monotonic.milliseconds
                 search.failed(node)
                 recordError(node, problem)
-            case .updated:
+            case .updated(let hasNews):
                 slow = nil
                 search = LeaderSearch(hint: node)
                 logContactRestored()
+                if hasNews, pool.identity.role == .storage,
+                    let pause = ClusterViewLimits.watchPause(nodeCount: state.nodes.count)
+                {
+                    try? await clocks.sleep(for: pause)
+                }
             case .redirected(let leader):
                 search.redirected(from: node, to: leader)
                 if leader == nil { recordError(node, "knows no leader") }
@@ -262,7 +275,7 @@ package final class ClusterFollower: Sendable {
     }
 
     private enum Outcome {
-        case updated
+        case updated(hasNews: Bool)
         case redirected(NodeID?)
         case timedOut(String)
         case failed(String)
@@ -297,7 +310,7 @@ package final class ClusterFollower: Sendable {
                 if mark != nil { pool.incarnation.raise(to: reply.mark.incarnation) }
                 shared.withLock { $0.leader = node }
                 apply(reply, requestedAt: requestedAt)
-                return .updated
+                return .updated(hasNews: reply.hasChanges || !reply.liveness.isEmpty)
             case .notLeader:
                 let leader = NodeID(bytes: reply.leader)
                 // Discovery may have found only this coordinator, so record the leader's address
@@ -341,7 +354,10 @@ package final class ClusterFollower: Sendable {
             }
             if !reply.liveness.isEmpty {
                 isChanged = true
-                shared.state.apply(reply.liveness)
+                shared.state.apply(
+                    reply.liveness,
+                    keepsOthers: pool.identity.role == .storage
+                        && reply.leaderTerm == shared.leaderTerm)
             }
             shared.livenessVersion = reply.livenessVersion
             shared.leaderTerm = reply.leaderTerm
@@ -350,7 +366,7 @@ package final class ClusterFollower: Sendable {
             let observers = isChanged ? shared.observers : []
             return (shared.state, observers, shared.confirmations, due)
         }
-        if !observers.isEmpty { addresses.set(state.nodes.values) }
+        if !observers.isEmpty, reply.hasChanges { addresses.set(state.nodes.values) }
         for observer in observers { observer(state) }
         for body in confirmations { body(requestedAt) }
         for waiter in due.values { waiter.continuation.resume(returning: true) }
@@ -388,8 +404,16 @@ package final class ClusterFollower: Sendable {
     /// - Returns: Whether the view is stale and the seeds gave no new coordinators to try.
     private func probeSeeds() async -> Bool {
         guard !isFresh else { return false }
+        let seeds = await seeds()
         var nodes: [NodeID] = []
-        for address in await seeds() {
+        // A coordinator of this process can usually name the leader, without a connection to each
+        // seed from each disk.
+        let local = pool.localCoordinators
+        if retryFactor > 1, !local.isEmpty, found.withLock({ $0.isEmpty }) {
+            found.withLock { $0 = local }
+            return false
+        }
+        for address in seeds {
             do {
                 let response = try await pool.call(
                     .formationProbe, address: address, ProtoProbeRequest(),

@@ -254,9 +254,11 @@ package struct ClusterState: PartitionMap, Sendable {
     /// its heartbeats have been missing for too long. A node that has not reported to that leader
     /// yet keeps its previous values, so that writes continue across an election. A node without
     /// previous values gets no new chunks.
-    package mutating func apply(_ list: [ProtoNodeLiveness]) {
+    ///
+    /// - Parameter keepsOthers: The list may have only the entries that have changed.
+    package mutating func apply(_ list: [ProtoNodeLiveness], keepsOthers: Bool = false) {
         let before = liveness
-        liveness = [:]
+        if !keepsOthers { liveness = [:] }
         for entry in list {
             guard let node = NodeID(bytes: entry.node) else { continue }
             liveness[node] =

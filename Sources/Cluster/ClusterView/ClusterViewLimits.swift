@@ -14,6 +14,8 @@ package enum ClusterViewLimits {
     package static let staleAfterMilliseconds: UInt64 = 5_000
     /// The least time between two writes of the high-water mark.
     package static let markSaveMilliseconds: UInt64 = 1_500
+    /// The same on a disk whose process has others that save theirs promptly.
+    static let lazyMarkSaveMilliseconds: UInt64 = 60_000
     static let heartbeatPause = Duration.seconds(1)
     /// A node is not ready before its first heartbeat is accepted, so it retries sooner at first.
     static let startingMilliseconds: UInt64 = 10_000
@@ -35,8 +37,12 @@ package enum ClusterViewLimits {
     /// After so many checks without a response from a leader, each check probes for another one.
     static let leaderChecksBeforeProbe = 3
     static let leaderCheckInterval = TimeAmount.milliseconds(150)
-    /// Before a look-up within the process is repeated as a call, which finds a new leader.
-    static let localLookupTimeout = TimeAmount.milliseconds(250)
+    /// Before a look-up within the process or in a batch is repeated as an ordinary query, which
+    /// finds a new leader. No batches are sent for the pause that follows.
+    static let fastLookupTimeout = TimeAmount.milliseconds(250)
+    static let fastLookupPause = TimeAmount.seconds(5)
+    /// Some simulation runs send every look-up as an ordinary query.
+    static var batchesLookups: Bool { ProcessOverrides.limit(true, tight: false) }
     static let leaderProbeDeadline = TimeAmount.seconds(1)
     /// After a watch has timed out, only other coordinators are tried for this long. If the leader
     /// has stopped, their election ends within it; a second timeout would make the view stale.
@@ -62,6 +68,15 @@ package enum ClusterViewLimits {
     static func startingPause(after milliseconds: UInt64) -> Duration {
         .milliseconds(min(max(milliseconds / 10, 10), 200))
     }
+
+    /// A storage node's pause after a watch that brought news. In a large cluster, it joins a burst
+    /// of changes into few replies, about a thousand a second for all nodes together.
+    static func watchPause(nodeCount: Int) -> Duration? {
+        nodeCount > 50 ? .milliseconds(min(nodeCount, 500)) : nil
+    }
+
+    /// Multiplies the pauses of the search for a leader, for each of a process's disks.
+    static func retryFactor(diskCount: Int) -> Int { min(max(1, diskCount / 4), 8) }
 
     /// Run once at start-up and once in a test.
     package static func check() {

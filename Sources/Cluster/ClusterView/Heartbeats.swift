@@ -131,6 +131,13 @@ package final class Heartbeats: Sendable {
         }
     }
 
+    /// Like ``run()`` for a node that cannot serve yet. Each heartbeat is a shutdown notice, so the
+    /// cluster counts the node as stopped, but does not mark it lost.
+    package func runAsStopped() async throws {
+        isLeaving.store(true, ordering: .relaxed)
+        try await run()
+    }
+
     /// Sends a shutdown notice, so that other nodes do not wait for this one. Best effort. Later
     /// heartbeats, while the node finishes its requests in flight, repeat the notice: otherwise
     /// they would mark it up again.

@@ -28,6 +28,7 @@ package final class HighWaterMark: Sendable {
 
     private let path: String
     private let isSaved: Bool
+    private let isLazy: @Sendable () -> Bool
     private let state: Mutex<State>
     /// A slow disk must not delay the watch.
     private let thread = DiskThread(name: "catalogue-mark", jobCountMax: 1)
@@ -35,8 +36,15 @@ package final class HighWaterMark: Sendable {
     /// Reads the file. Without a usable one the node starts with no mark; the other nodes still
     /// have theirs.
     ///
-    /// - Parameter isSaved: `false` keeps later marks in memory only.
-    package init(directory: String, isSaved: Bool = true, logger: Logger) {
+    /// - Parameters:
+    ///   - isSaved: `false` keeps later marks in memory only.
+    ///   - isLazy: Whether other disks of this process save the same mark, so that this file may be
+    ///     a minute behind.
+    package init(
+        directory: String, isSaved: Bool = true, logger: Logger,
+        isLazy: @escaping @Sendable () -> Bool = { false }
+    ) {
+        self.isLazy = isLazy
         self.isSaved = isSaved
         path = directory + "/catalogue-mark"
         var mark = ProtoCatalogueMark()
@@ -74,9 +82,12 @@ package final class HighWaterMark: Sendable {
 
     /// Replaces the mark, and begins to write it if that is due. Called by one task.
     package func record(_ mark: ProtoCatalogueMark, at now: MonotonicTime) {
+        let pause =
+            isLazy()
+            ? ClusterViewLimits.lazyMarkSaveMilliseconds : ClusterViewLimits.markSaveMilliseconds
         let isDue = state.withLock { state in
             state.mark = mark
-            guard isSaved, Self.isSaveDue(state, at: now) else { return false }
+            guard isSaved, Self.isSaveDue(state, after: pause, at: now) else { return false }
             (state.isSaving, state.savedAt) = (true, now)
             return true
         }
@@ -96,12 +107,17 @@ package final class HighWaterMark: Sendable {
         return "the leader's catalogue was superseded by a restore or recovery"
     }
 
-    private static func isSaveDue(_ state: State, at now: MonotonicTime) -> Bool {
+    private static func isSaveDue(_ state: State, after pause: UInt64, at now: MonotonicTime)
+        -> Bool
+    {
         guard !state.isSaving, state.mark != state.saved else { return false }
-        guard let savedAt = state.savedAt, state.mark.timeline == state.saved.timeline else {
+        guard let savedAt = state.savedAt, state.mark.timeline == state.saved.timeline,
+            state.mark.incarnation == state.saved.incarnation,
+            state.mark.featureVersion == state.saved.featureVersion
+        else {
             return true
         }
-        return now.milliseconds >= savedAt.milliseconds + ClusterViewLimits.markSaveMilliseconds
+        return now.milliseconds >= savedAt.milliseconds + pause
     }
 
     private func save(_ mark: ProtoCatalogueMark) {

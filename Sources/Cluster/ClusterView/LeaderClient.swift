@@ -13,6 +13,7 @@ package final class LeaderClient: Sendable {
     private let coordinators: @Sendable () -> [NodeID]
     private let mark: HighWaterMark?
     private let hints = LeaderHints()
+    private let lookups: LookupSender
     /// `nil` except on gateways, because only a gateway may send the monitor's probes.
     private let monitor: LeaderMonitor?
 
@@ -26,6 +27,7 @@ package final class LeaderClient: Sendable {
         self.clocks = clocks
         self.pool = pool
         self.coordinators = coordinators
+        lookups = LookupSender(pool: pool, mark: mark)
         monitor =
             pool.identity.role == .gateway
             ? LeaderMonitor(pool: pool, hints: hints, coordinators: coordinators) : nil
@@ -88,22 +90,26 @@ package final class LeaderClient: Sendable {
         return try decode(reply.response)
     }
 
-    /// - Returns: `nil` unless the range's leader is thought to run in this process.
-    package func localLookup(of range: RangeID) -> LocalLookup? {
-        pool.hasLocalNodes ? hints[range].flatMap(pool.localLookup) : nil
-    }
-
-    /// - Parameter query: A `GetObject`.
+    /// The fast paths of a `GetObject`: within the process if the leader is thought to run there,
+    /// and otherwise in one call with the look-ups of other requests.
+    ///
+    /// - Parameter mayBatch: Whether the cluster's feature version has that call.
     /// - Returns: `nil` if the caller must send it as an ordinary query instead.
     package func lookUp(
-        _ query: ProtoRangeQuery, of range: RangeID, by local: LocalLookup
+        _ query: ProtoRangeQuery, of range: RangeID, mayBatch: Bool
     ) async -> ProtoRangeResponse? {
-        guard let bytes: [UInt8] = try? query.serializedBytes(),
-            let response = await local.lookUp(
+        guard let leader = hints[range], let bytes: [UInt8] = try? query.serializedBytes() else {
+            return nil
+        }
+        var response: [UInt8]?
+        if pool.hasLocalNodes, let local = pool.localLookup(on: leader) {
+            response = await local.lookUp(
                 bytes, of: range, seenIndex: mark?.index(of: range) ?? 0,
-                timeout: ClusterViewLimits.localLookupTimeout)
-        else { return nil }
-        return try? ProtoRangeResponse(serializedBytes: response)
+                timeout: ClusterViewLimits.fastLookupTimeout)
+        } else if mayBatch, ClusterViewLimits.batchesLookups {
+            response = await lookups.lookUp(bytes, of: range, on: leader)
+        }
+        return response.flatMap { try? ProtoRangeResponse(serializedBytes: $0) }
     }
 
     /// Asks the leader of one range which of the chunks are unreferenced there.

@@ -439,6 +439,9 @@ package protocol RunningConsensus: Consensus, LogHistory, ReplicaControl {
     /// The leader and the voters of each group, read without going through the event loop.
     var memberships: [(leader: NodeID?, voters: [NodeID])] { get }
 
+    /// When each other coordinator last replied to a heartbeat of a group that this node leads.
+    var heartbeatReplyTimes: [NodeID: MonotonicTime] { get }
+
     /// The event loop that runs the groups.
     var eventLoop: any EventLoop { get }
     /// The threads that read and apply, each with its group if it serves only one.

@@ -84,7 +84,7 @@ struct CoordinatorServices: Sendable {
             consensus: consensus, mirror: mirror, upgrade: upgrade, rollback: rollback)
         routes.on(.watch) { call in
             stalls?.track(call)
-            call.respond { try await watch.handle($0) }
+            call.run { $0.reply(try await watch.handle($0)) }
         }
         routes.on(.heartbeat) { call in
             stalls?.track(call)

@@ -18,6 +18,8 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let unreferenced = Method(rawValue: 15)
     package static let digest = Method(rawValue: 16)
     package static let confirmedQuery = Method(rawValue: 17)
+    /// Since feature version 6.
+    package static let lookups = Method(rawValue: 18)
     // Cluster.
     /// The long poll by which every node follows the cluster's nodes, buckets, keys and map.
     package static let watch = Method(rawValue: 20)
@@ -45,6 +47,8 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let scrub = Method(rawValue: 58)
     package static let poolProbe = Method(rawValue: 59)
     package static let directOffer = Method(rawValue: 60)
+    /// A one-way hint that a gateway is about to read some blocks. Since feature version 6.
+    package static let chunkReadAhead = Method(rawValue: 61)
 
     package var description: String { MethodRule.of(self)?.name ?? "method-\(rawValue)" }
 }
@@ -84,6 +88,7 @@ package struct MethodRule: Sendable {
             .raftResume: rule("raft.resume", .control, [.coordinator]),
             .propose: rule("catalogue.propose", .control, [.gateway, .coordinator]),
             .query: rule("catalogue.query", .control, [.gateway, .coordinator]),
+            .lookups: rule("catalogue.lookups", .control, [.gateway]),
             .confirmedQuery: rule("catalogue.confirmed", .control, [.gateway, .coordinator]),
             .sweep: rule("catalogue.sweep", .control, [.storage]),
             .compare: rule("catalogue.compare", .control, [.coordinator]),
@@ -112,6 +117,7 @@ package struct MethodRule: Sendable {
             .chunkWrite: rule("chunk.write", .bulk, [.gateway]),
             .chunkRead: rule("chunk.read", .bulk, [.gateway, .storage]),
             .directOffer: rule("chunk.direct", .bulk, [.gateway]),
+            .chunkReadAhead: rule("chunk.readahead", .bulk, [.gateway]),
             .chunkDelete: rule("chunk.delete", .bulk, [.gateway, .coordinator]),
             .chunkList: rule("chunk.list", .bulk, [.storage]),
             .chunkPull: rule("chunk.pull", .bulk, everyone),

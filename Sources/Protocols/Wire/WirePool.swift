@@ -200,7 +200,7 @@ package final class WirePool: Sendable {
     private func loopLink(
         _ method: Method, _ target: PeerLink.Target, besides shared: PeerLink
     ) -> PeerLink? {
-        guard method == .query || method == .propose,
+        guard method == .lookups || method == .query || method == .propose,
             let loop = currentLoop, loop !== shared.inbox.eventLoop
         else { return nil }
         let link = state.withLock { state -> PeerLink? in

@@ -30,8 +30,7 @@ package struct WireRoutes: Sendable {
         for method in methods { on(method) { service.receive($0) } }
     }
 
-    /// Registers a handler for one-way messages (Raft). It runs on the event loop and must not
-    /// block.
+    /// Registers a handler for one-way messages. It runs on the event loop and must not block.
     package mutating func onMessage(_ method: Method, _ handler: @escaping MessageHandler) {
         messages[method] = MessageRoute(handler: handler)
     }

@@ -20,6 +20,7 @@ final class ResponseChecker {
     private static let electionNanoseconds = SimulatedTime.milliseconds(1_000)
 
     let nodes: [SimulatedNode]
+    private lazy var nodesByName = Dictionary(uniqueKeysWithValues: nodes.map { ($0.name, $0) })
     let monitor: ClusterMonitor
     private let time: SimulatedTime
     /// By command id: the attempts that reached a coordinator and were not refused as "not
@@ -41,6 +42,7 @@ final class ResponseChecker {
         switch call.method {
         case .propose: check(call, by: proposal)
         case .query: check(call, by: query)
+        case .lookups: lookups(call)
         case .chunkWrite: check(call, by: write)
         case .chunkDelete: check(call, by: deletion)
         case .chunkList: check(call, by: list)
@@ -53,7 +55,7 @@ final class ResponseChecker {
     private func check<Request: Message, Reply: Message>(
         _ call: ObservedCall, by expect: (Request, SimulatedNode) -> ((Reply) -> Void)?
     ) -> Check? {
-        guard let node = nodes.first(where: { $0.name == call.callee }),
+        guard let node = nodesByName[call.callee],
             let request: Request = decode(call.request, of: call),
             let verify = SimulatedFiles.withoutReadFaults({ expect(request, node) })
         else { return nil }
@@ -92,6 +94,19 @@ final class ResponseChecker {
             guard reply.status == .notLeader || reply.status == .overloaded else { return }
             attempts[id, default: 0] -= 1
             if time.now - begun > Self.immediateRefusalNanoseconds { refusers[id] = node.name }
+        }
+    }
+
+    /// A batch with any response is checked as one query.
+    private func lookups(_ call: ObservedCall) -> Check? {
+        guard let node = nodesByName[call.callee], let batch = LookupBatch(call.request),
+            let verify = query(.with { $0.range = batch.range.rawValue }, to: node)
+        else { return nil }
+        return { bytes in
+            guard LookupBatch.items(in: bytes)?.contains(where: { !$0.isEmpty }) == true else {
+                return
+            }
+            SimulatedFiles.withoutReadFaults { verify(.with { $0.status = .done }) }
         }
     }
 

@@ -192,8 +192,11 @@ struct ClusterInspection {
     private mutating func inspectShares(_ state: ClusterState) {
         let members = state.nodes(of: .storage).filter(\.isMember)
         let copies = state.partitions.count * min(state.replicationFactor, members.count)
+        let counts = Dictionary(
+            state.partitions.flatMap { Set($0.nodes + $0.next) }.map { ($0, 1) },
+            uniquingKeysWith: +)
         for node in members {
-            let count = state.partitions.count { ($0.nodes + $0.next).contains(node.id) }
+            let count = counts[node.id] ?? 0
             if count < copies / members.count / 2 {
                 unsettled.append("\(node.name) has \(count) of \(copies) copies of partitions")
             }
@@ -300,8 +303,8 @@ struct ClusterInspection {
                 unsettled.append("the unused pool of \(profile) is not retired")
             }
             let share = pool.count * profile.width / max(1, members.count)
-            for node in members where pool.count(where: { $0.nodes.contains(node.id) }) < share / 2
-            {
+            let slots = Dictionary(pool.flatMap(\.nodes).map { ($0, 1) }, uniquingKeysWith: +)
+            for node in members where slots[node.id] ?? 0 < share / 2 {
                 unsettled.append("\(node.name) has too few slots of \(profile)")
             }
             let most = profile.parityCount

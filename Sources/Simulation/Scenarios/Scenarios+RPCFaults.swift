@@ -9,7 +9,7 @@ extension Scenario {
             $0.clients.uploadPercent = 25
             $0.clients.sizes += [600_000]
             $0.rpcFaults.methods = [
-                .propose, .query, .chunkWrite, .chunkRead, .chunkDelete, .sweep,
+                .propose, .query, .lookups, .chunkWrite, .chunkRead, .chunkDelete, .sweep,
             ]
         },
         rpcFault("ambush-streams", "connections that break in the middle of a chunk", []) {

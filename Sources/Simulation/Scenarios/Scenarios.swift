@@ -1,3 +1,4 @@
+import Core
 import StorageNode
 
 extension Scenario {
@@ -296,16 +297,30 @@ extension Scenario {
     ]
 
     /// Too slow to take a turn in ``all``.
-    package static let large = Scenario(
-        "large", "100 storage nodes that crash, drain and are lost; runs only by name",
-        [(.kill, 3), (.powerCut, 3), (.slowDisk, 1), (.drain, 1), (.wipe, 1)]
-    ) {
-        $0.settings.storageCount = 100
-        $0.settings.partitionCount = 4_096
-    }
+    package static let onRequest = [
+        Scenario(
+            "large", "100 storage nodes that crash, drain and are lost; runs only by name",
+            [(.kill, 3), (.powerCut, 3), (.slowDisk, 1), (.drain, 1), (.wipe, 1)]
+        ) {
+            $0.settings.storageCount = 100
+            $0.settings.partitionCount = 4_096
+        },
+        Scenario(
+            "thousand",
+            "1,000 storage nodes with 4+2 that crash, drain and are lost; runs only by name",
+            [(.kill, 3), (.powerCut, 3), (.drain, 1), (.wipe, 1)]
+        ) {
+            $0.settings.storageCount = 1_000
+            $0.settings.partitionCount = 4_096
+            $0.settings.erasureProfile = ErasureProfile("4+2")
+            $0.settings.sweeps = false
+            $0.faultIntervals = 2_000...5_000
+            $0.seconds = 20
+        },
+    ]
 
     package static func named(_ name: String) -> Scenario? {
-        (all + [large]).first { $0.name == name }
+        (all + onRequest).first { $0.name == name }
     }
 
     /// The default scenario of a seed.

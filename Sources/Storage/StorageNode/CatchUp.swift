@@ -68,7 +68,8 @@ package final class CatchUp: Sendable {
             from: StorageNodeLimits.comparisonRetryMin, to: StorageNodeLimits.repairRetryMax)
         while true {
             if let store = node.openStore, node.isAcceptedAndFresh {
-                let outcome = await pass(on: store).run(over: partitions) {
+                let pass = CatchUpPass(me: me, puller: node.makePuller(for: store))
+                let outcome = await pass.run(over: partitions) {
                     report("fetching the copies that this node missed: \($0) partitions left")
                 }
                 try Task.checkCancellation()
@@ -90,14 +91,6 @@ package final class CatchUp: Sendable {
                 ? "caught up with the other replica nodes"
                 : "caught up except for chunks that are unreadable or do not fit: run dstnode fsck",
             metadata: ["copied": "\(copied)", "skipped": "\(skipped)"])
-    }
-
-    private func pass(on store: ChunkStore) -> CatchUpPass {
-        CatchUpPass(
-            me: me,
-            puller: ChunkPuller(
-                store: store, gate: node.gate, pool: node.dependencies.pool, slots: node.copySlots,
-                budget: node.repairBudget, clocks: clocks, logger: node.dependencies.logger))
     }
 
     /// Waits for the coordinators' repair queues to empty. The copies are here, but `dstnode

@@ -17,6 +17,8 @@ package struct ChunkPuller: Sendable {
     /// Has this node's cluster map, and tracks the writes in flight.
     let gate: WriteGate
     let pool: WirePool
+    /// See ``StorageNode/Disk/sharedPool``.
+    var sharedPool: @Sendable () -> WirePool? = { nil }
     let clocks: any Clocks
     let logger: Logger
     /// Limits the concurrent transfers of all requests together.
@@ -365,6 +367,7 @@ package struct ChunkPuller: Sendable {
     /// - Parameter epoch: The map epoch that `node` must have reached first; 0 lists without
     ///   waiting.
     func list(_ partition: PartitionID, on node: NodeID, epoch: UInt64) async -> Listing {
+        let pool = sharedPool().flatMap { $0.identity.node == node ? nil : $0 } ?? pool
         var chunks: [ChunkID] = []
         while true {
             let request = ProtoListChunksRequest.with {

@@ -21,12 +21,6 @@ struct ChunkScrub: Sendable {
 
     /// Runs rounds until cancelled.
     func run() async throws {
-        // Read a large index into the page cache sequentially, instead of with one seek per page.
-        if store.usage.chunkCount >= StorageNodeLimits.largeIndexChunks {
-            do { try await verifyIndex() } catch let error as ChunkStoreError {
-                logger.debug("cannot read the index ahead", metadata: ["reason": "\(error)"])
-            }
-        }
         while true {
             try await clocks.tick(every: StorageNodeLimits.scrubPauseMin)
             let round = progress.change { state -> ProtoScrubRound? in

@@ -37,6 +37,7 @@ struct CorruptChunks: Sendable {
     static func load(into store: ChunkStore, from files: NodeFiles) async throws {
         try await files.run {
             let bytes = files.corrupt.read() ?? []
+            files.listsNoCorruptChunks.store(bytes.isEmpty, ordering: .relaxed)
             try store.markCorrupt(
                 stride(from: 0, to: bytes.count - 15, by: 16).compactMap {
                     ChunkID(bytes: bytes[$0..<$0 + 16])
@@ -46,9 +47,12 @@ struct CorruptChunks: Sendable {
 
     /// Writes the list of corrupt copies if it has changed.
     static func save(from store: ChunkStore, to files: NodeFiles) async throws {
+        let bytes = store.corruptChunks.flatMap(\.bytes)
+        if bytes.isEmpty, files.listsNoCorruptChunks.load(ordering: .relaxed) { return }
         try await files.run {
-            let bytes = store.corruptChunks.flatMap(\.bytes)
+            files.listsNoCorruptChunks.store(false, ordering: .relaxed)
             if bytes != files.corrupt.read() ?? [] { try files.corrupt.write(bytes) }
+            files.listsNoCorruptChunks.store(bytes.isEmpty, ordering: .relaxed)
         }
     }
 

@@ -67,7 +67,11 @@ final class DiskMark: Sendable {
     /// - Returns: Whether it rose.
     @discardableResult
     func advance(with store: ChunkStore) async throws -> Bool {
-        try await files.run { [self] in
+        let written = store.counters.chunksWritten
+        if state.withLock({ $0.written == written && $0.clusterMark ?? 0 <= $0.synced }) {
+            return false
+        }
+        return try await files.run { [self] in
             let now = state.withLock { $0 }
             let written = store.counters.chunksWritten
             guard let clusterMark = now.clusterMark else { return false }

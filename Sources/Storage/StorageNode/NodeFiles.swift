@@ -1,5 +1,6 @@
 import ChunkStore
 import Core
+import Synchronization
 
 /// The small files that a storage node keeps beside its store, and the thread that writes them.
 final class NodeFiles: Sendable {
@@ -10,6 +11,8 @@ final class NodeFiles: Sendable {
     let diskMark: StateFile
     let scrub: StateFile
     let corrupt: StateFile
+    /// Spares an idle node a read of that list each second.
+    let listsNoCorruptChunks = Atomic(false)
     /// Outside `chunks`, so that it survives the loss of the store that it identifies.
     private let storeIdentity: StateFile
     /// The file identity of the lock file that this process holds open; `nil` without one, as in

@@ -1,5 +1,6 @@
 import ClusterView
 import Core
+import Wire
 
 /// Support for processes with several disks (`DATA_PATHS`), in which each disk is a storage node of
 /// its own (decision 50).
@@ -15,6 +16,7 @@ extension StorageNode {
         /// Identifies the process, so that the cluster can tell which disks fail together.
         let machine: String
         let path: String
+        let diskCount: Int
         /// Divides this node's buffer limits. Each disk has its own buffers, so that a hung disk
         /// cannot exhaust those of the others. They shrink with the number of disks, down to a
         /// quarter.
@@ -22,6 +24,11 @@ extension StorageNode {
         let repairRate: RepairBudget.Rate
         let admission: Admission
         let notes: @Sendable () -> [String]
+        /// The connections of a disk in service, through which all disks of the process list other
+        /// nodes' chunks. Otherwise each pair of disks in the cluster would need a connection.
+        package var sharedPool: @Sendable () -> WirePool? = { nil }
+        /// Whether enough other disks of the process keep the catalogue's latest position.
+        package var savesMarkLazily: @Sendable () -> Bool = { false }
 
         /// - Parameter notes: Returns remarks to show in `dstnode status`.
         package init(
@@ -30,6 +37,7 @@ extension StorageNode {
         ) {
             self.machine = machine
             self.path = path
+            self.diskCount = diskCount
             memoryDivisor = min(4, max(1, (diskCount + 2) / 3))
             self.repairRate = repairRate
             self.admission = admission

@@ -49,15 +49,20 @@ extension StorageNode {
         census.request()
     }
 
+    func makePuller(for store: ChunkStore) -> ChunkPuller {
+        var puller = ChunkPuller(
+            store: store, gate: gate, pool: dependencies.pool, slots: copySlots,
+            budget: repairBudget, clocks: dependencies.clocks, logger: dependencies.logger)
+        if let disk = dependencies.disk { puller.sharedPool = disk.sharedPool }
+        return puller
+    }
+
     /// Serves requests from `store` from now on.
     ///
     /// - Returns: The puller of this store, which the background jobs share with the request
     ///   handlers.
     func setRoutes(for store: ChunkStore) -> ChunkPuller {
-        let puller = ChunkPuller(
-            store: store, gate: gate, pool: dependencies.pool, slots: copySlots,
-            budget: repairBudget,
-            clocks: dependencies.clocks, logger: dependencies.logger)
+        let puller = makePuller(for: store)
         var routes = WireRoutes()
         routes.on(
             ChunkService.methods,

@@ -73,6 +73,8 @@ package final class StorageNode: Service {
         /// Returns the current problems with discovery or the certificate. Every heartbeat carries
         /// them.
         package var problems: @Sendable () -> [String] = { [] }
+        /// Whether the periodic test of the disk has failed or hangs.
+        package var isDiskFaulty: @Sendable () -> Bool = { false }
         /// Set if this node is one of several disks in its process (`DATA_PATHS`).
         package var disk: Disk?
         /// The cluster in `node.json`, if this node belongs to one.
@@ -126,6 +128,7 @@ package final class StorageNode: Service {
     private let heartbeats = Mutex<Heartbeats?>(nil)
     private let capacity = Mutex(AdvertisedCapacity())
     private let diskStall = Mutex(DiskStall())
+    private let probeSchedule = Mutex(ProbeSchedule())
     /// The reason given to ``depart(_:)``; `nil` without a termination notice.
     private let departureReason = Mutex<String?>(nil)
     private let departureMarker: DepartureMarker
@@ -157,12 +160,15 @@ package final class StorageNode: Service {
         census = CensusRequests(clocks: dependencies.clocks)
         scrubProgress = ScrubProgress(files, clocks: dependencies.clocks)
         departureMarker = DepartureMarker(directory: configuration.directory)
+        let mark = HighWaterMark(directory: configuration.directory, logger: dependencies.logger) {
+            dependencies.disk?.savesMarkLazily() ?? false
+        }
         follower = ClusterFollower(
             pool: dependencies.pool, addresses: dependencies.addresses, clocks: dependencies.clocks,
             logger: dependencies.logger,
-            seeds: dependencies.seeds,
-            mark: HighWaterMark(directory: configuration.directory, logger: dependencies.logger),
-            featureVersion: configuration.featureVersion)
+            seeds: dependencies.seeds, mark: mark,
+            featureVersion: configuration.featureVersion,
+            diskCount: dependencies.disk?.diskCount ?? 1)
         dependencies.server.incarnation.raise(to: dependencies.pool.incarnation.value)
     }
 
@@ -239,8 +245,20 @@ package final class StorageNode: Service {
     /// The store while it is open, for code that inspects the node from within its process.
     package var openStore: ChunkStore? { store.withLock { $0 } }
 
+    /// Whether the periodic write that tests the disk is due. Call it at each opportunity for one.
+    package func takesProbe() -> Bool {
+        let counters = diskStall.withLock { $0.isStalled } ? nil : openStore?.counters
+        return probeSchedule.withLock {
+            $0.isDue(
+                counters, repairDelayMilliseconds: gate.map.repairDelayMilliseconds,
+                now: dependencies.clocks.monotonic)
+        }
+    }
+
     /// This node's current view of the cluster.
     package var map: ClusterState { gate.map }
+    /// Whether that view is of a cluster yet. Cheaper than a copy of the view.
+    package var hasMap: Bool { gate.hasMap }
 
     /// The number of chunk writes in flight, plus removals of strays (copies of partitions that
     /// have moved to other nodes).
@@ -272,7 +290,8 @@ package final class StorageNode: Service {
 
     package func run() async throws {
         do {
-            let store = try await open(after: nil)
+            try await diskMark.load()
+            let store = try await announcingSlowStart { try await open(after: nil) }
             try DiskSpaceCheck.check(
                 store.usage, path: configuration.directory,
                 isAutomatic: configuration.capacityBytes == nil,
@@ -280,7 +299,6 @@ package final class StorageNode: Service {
             if let problem = DiskSpaceCheck.problem(store.usage) {
                 dependencies.logger.warning("\(problem)")
             }
-            try await diskMark.load()
             try await scrubProgress.load()
             try await join()
             try await serve(store)
@@ -440,7 +458,7 @@ package struct FailedDisk: Error, CustomStringConvertible {
 }
 
 extension ProtoNode {
-    fileprivate static func of(
+    static func of(
         _ configuration: StorageNode.Configuration, _ disk: StorageNode.Disk?
     ) -> Self {
         .with {
@@ -457,27 +475,5 @@ extension ProtoNode {
             $0.version = configuration.version
             $0.featureVersionMax = UInt32(configuration.featureVersion)
         }
-    }
-}
-
-/// Detects a disk thread that has work but completes none of it. It counts heartbeats rather than
-/// time, so that a pause of the whole process does not look like a stall.
-struct DiskStall {
-    static let heartbeatsMax: Int = 5
-
-    private var last: [UInt64?] = []
-    private var unchanged: [Int] = []
-
-    /// - Parameter progress: Each disk thread's progress counter; `nil` for an idle thread.
-    /// - Returns: The problem to show in `dstnode status`, if the disk is stalled.
-    mutating func sample(_ progress: [UInt64?]) -> String? {
-        unchanged = progress.indices.map { index in
-            let isStuck =
-                index < last.count && progress[index] != nil && progress[index] == last[index]
-            return isStuck ? unchanged[index] + 1 : 0
-        }
-        last = progress
-        guard unchanged.contains(where: { $0 >= Self.heartbeatsMax }) else { return nil }
-        return "its disk is stalled, so requests use other nodes where they can: check the disk"
     }
 }

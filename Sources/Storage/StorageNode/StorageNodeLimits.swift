@@ -32,6 +32,9 @@ package enum StorageNodeLimits {
     /// A transfer between storage nodes counts as stalled after this, plus any rate-limit delay.
     static let copyDeadline = TimeAmount.seconds(60)
     static let listDeadline = TimeAmount.seconds(15)
+    /// Short, because a rebalance connects a disk to many others for a moment, and each open
+    /// connection costs memory and pings.
+    package static let idleConnectionTimeout = TimeAmount.seconds(10)
     static let maintenancePause = Duration.seconds(1)
     /// The pause between rounds over the copies that were found corrupt.
     static let corruptPause = Duration.seconds(5)
@@ -95,8 +98,8 @@ package enum StorageNodeLimits {
     static let scrubWait = Duration.seconds(1)
     /// Pages of the chunk index that the scrub verifies between two pauses.
     static let indexPagesPerStep = 256
-    /// An index with at least this many chunks is read into the page cache when the store opens.
-    static let largeIndexChunks: Int = 1_000_000
+    /// A node whose store takes longer than this to open tells the cluster that it is starting.
+    static let slowStart = Duration.seconds(5)
     /// How long a round of the sweep waits for the integrity check of a catalogue range.
     static let sweepCheckWaitMilliseconds: UInt64 = 24 * 3_600_000
     /// How long a graceful shutdown waits for writes in flight.

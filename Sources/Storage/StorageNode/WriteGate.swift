@@ -60,6 +60,7 @@ package final class WriteGate: Sendable {
 
     package var epoch: Epoch { state.withLock { $0.map.epoch } }
     package var map: ClusterState { state.withLock { $0.map } }
+    var hasMap: Bool { state.withLock { $0.map.cluster != nil } }
     package var inFlightCount: Int { state.withLock { $0.inFlight.values.reduce(0, +) } }
 
     /// Records that the leader has responded to a heartbeat that this node sent at `time`.

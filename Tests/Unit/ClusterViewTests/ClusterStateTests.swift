@@ -86,6 +86,8 @@ import Testing
         state.apply([report(.stopped, isReported: true, free: 8)])
         state.apply([report(.up, isReported: false)])
         #expect(state.liveness[node]?.state == .stopped)
+        state.apply([], keepsOthers: true)
+        #expect(state.liveness[node]?.state == .stopped)
         state.apply([])
         #expect(state.liveness[node] == nil)
     }

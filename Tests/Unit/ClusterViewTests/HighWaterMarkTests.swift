@@ -50,6 +50,24 @@ import Testing
         #expect(open().value == ProtoCatalogueMark())
     }
 
+    @Test func `a lazy disk saves a position within a minute, and a new timeline at once`()
+        async throws
+    {
+        let logger = Logger(label: "") { _ in SwiftLogNoOpLogHandler() }
+        let mark = HighWaterMark(directory: directory, logger: logger, isLazy: { true })
+        func isSaved(_ reply: ProtoWatchReply, after seconds: UInt64) -> Bool {
+            _ = mark.advance(by: reply, at: MonotonicTime(milliseconds: 1 + seconds * 1_000))
+            return open().value == reply.mark
+        }
+        var next = reply()
+        #expect(try await eventually { isSaved(next, after: 0) })
+        next.mark.positions[0].index += 1
+        for _ in 0..<100 { #expect(!isSaved(next, after: 59)) }
+        #expect(try await eventually { isSaved(next, after: 60) })
+        next.mark.timeline += 1
+        #expect(try await eventually { isSaved(next, after: 60) })
+    }
+
     @Test func `a leader of an earlier incarnation or timeline is not followed`() {
         let mark = open()
         #expect(mark.advance(by: reply(incarnation: 5, timeline: 9), at: now) == nil)

@@ -179,6 +179,8 @@ final class ErasurePoolTests {
         #expect(try set(profile.code, bucket: 9) == .noSuchBucket)
         try apply { $0.createBucket = .with { ($0.id, $0.name) = (9, "b") } }
         #expect(try set(profile.code, bucket: 9) == .none)
+        // A pool that is made while disks still join would have to move at once.
+        #expect(planner.change(isSettled: false) == nil)
         #expect(try change(planner.change(isSettled: true)?.command) == .none)
         #expect(retirement.command(emptyAt: state.epoch) == nil)
 

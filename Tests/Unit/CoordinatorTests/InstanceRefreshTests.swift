@@ -157,5 +157,12 @@ import Testing
             history.record([node: false])
             #expect(health() == .down)
         }
+        // A round that a Raft reply stood in for counts as a miss if that was the last reply.
+        let replies = [node: MonotonicTime(milliseconds: 1)]
+        for last in [replies, [node: MonotonicTime(milliseconds: 2)]] {
+            history.record([node: true], replies, skipped: replies)
+            for _ in 1..<ProbeHistory.missesUntilDown { history.record([node: false], last) }
+            #expect(health() == (last == replies ? .down : .suspect))
+        }
     }
 }

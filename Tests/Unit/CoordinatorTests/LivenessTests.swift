@@ -19,6 +19,42 @@ import Testing
         #expect(liveness.entries[node]?.state == .up)
     }
 
+    /// A storage node is sent only the entries that are newer than the version that it has.
+    @Test func `an entry has the version of its last change of state`() {
+        var liveness = Liveness()
+        let other = NodeID(high: 9, low: 9)
+        func changed(by change: (inout Liveness) -> Void) -> Set<NodeID> {
+            let known = liveness.version
+            change(&liveness)
+            return Set(liveness.entries.filter { $1.changedIn > known }.keys)
+        }
+        func beat(_ id: NodeID, _ report: Liveness.Report, at now: UInt64) -> Set<NodeID> {
+            changed { $0.recordHeartbeat(id, report, isLeaving: false, now: now) }
+        }
+        #expect(changed { $0.expect(other, now: 0) } == [other])
+        #expect(beat(node, .init(usedBytes: 1, freeBytes: 9), at: 0) == [node])
+        #expect(beat(node, .init(usedBytes: 2, freeBytes: 8), at: 2_000).isEmpty)
+        #expect(
+            changed { for now in 1...35 as ClosedRange<UInt64> { $0.tick(now: now * 100) } }
+                == [other])
+        #expect(beat(other, .init(), at: 3_500) == [other])
+    }
+
+    @Test func `a starting node is not lost, unless it has not served for an hour longer`() {
+        var liveness = Liveness()
+        liveness.recordHeartbeat(node, .init(usedBytes: 7, freeBytes: 9), isLeaving: false, now: 0)
+        let end = Liveness.startMillisecondsMax + 600_000
+        for now in [700_000, end - 1, end] {
+            liveness.recordHeartbeat(node, .init(), isLeaving: true, now: now)
+            #expect(liveness.entries[node]?.state == .stopped)
+            #expect(liveness.entries[node]?.report.usedBytes == 7)
+            #expect(liveness.unresponsive(for: 600_000, now: now) == (now == end ? [node] : []))
+        }
+        liveness.recordHeartbeat(node, .init(), isLeaving: false, now: end)
+        liveness.recordHeartbeat(node, .init(), isLeaving: true, now: end + 700_000)
+        #expect(liveness.unresponsive(for: 600_000, now: end + 700_000).isEmpty)
+    }
+
     /// Otherwise a leader that was suspended overnight would mark all other nodes lost on waking.
     @Test func `a pause of the leader does not count as missed heartbeats`() {
         var liveness = Liveness()

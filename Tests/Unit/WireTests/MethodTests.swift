@@ -19,7 +19,8 @@ import Testing
         .gateway: [
             .formationProbe, .watch, .heartbeat, .status, .propose, .query, .chunkWrite, .chunkRead,
             .chunkDelete, .chunkPull, .backup, .unreferenced, .control, .chunkOwners,
-            .repairStatus, .scrub, .consumption, .confirmedQuery, .trace, .directOffer,
+            .repairStatus, .scrub, .consumption, .confirmedQuery, .trace, .directOffer, .lookups,
+            .chunkReadAhead,
         ],
         .coordinator: [
             .formationProbe, .formationPropose, .formationDecide, .formationWithdraw, .watch,

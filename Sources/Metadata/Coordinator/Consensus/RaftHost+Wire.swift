@@ -36,24 +36,27 @@ extension RaftHost: RunningConsensus {
             guard let self else { return call.fail(WireFailure(.unavailable)) }
             self.query(call)
         }
-        // The fast path for a gateway in this process, used while this node holds the leader's read
-        // lease (`fence` is open). Given `nil`, the gateway sends an ordinary query.
+        routes.on(.lookups) { [weak self] call in
+            guard let self else { return call.fail(WireFailure(.unavailable)) }
+            self.lookUp(call)
+        }
         routes.localLookup = { [weak self] range, query, seenIndex, deadline, loop, done in
-            guard let self, let handle = handles[range],
-                refusal(of: range, seenIndex: seenIndex) == nil,
-                handle.fence.isOpen({ self.clocks.monotonic })
-            else { return done(nil) }
-            counters.readUsedLease()
-            readers.lookUp(query, from: handle, deadline: deadline, on: loop) { outcome in
-                if case .done(let response) = outcome { done(response) } else { done(nil) }
-            }
+            guard let self else { return done(nil) }
+            lookUp(query, of: range, seenIndex: seenIndex, deadline: deadline, on: loop, done: done)
         }
     }
+
+    package var heartbeatReplyTimes: [NodeID: MonotonicTime] { replyTimes.withLock { $0 } }
 
     /// Queues a batch of Raft messages from `node` for the event loop.
     package func receive(_ batch: ByteBuffer, from node: NodeID) {
         do {
             let messages = try RaftCodec.decode(batch, from: node, to: me)
+            for one in messages {
+                guard case .heartbeatReply = one.message.kind else { continue }
+                replyTimes.withLock { $0[node] = clocks.monotonic }
+                break
+            }
             if !inbox.offer(messages, bytes: batch.readableBytes) { counters.messageWasDropped() }
         } catch {
             counters.messageWasMalformed()

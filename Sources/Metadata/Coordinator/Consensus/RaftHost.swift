@@ -95,6 +95,8 @@ package final class RaftHost: Sendable {
     let readers: ReaderPool
     let clocks: any Clocks
     let counters: HostCounters
+    /// One for each coordinator that has replied since this process started.
+    let replyTimes = Mutex<[NodeID: MonotonicTime]>([:])
     /// Receives snapshots from other coordinators; `sender` sends them.
     let receiver: SnapshotReceiver
     let sender: SnapshotSender

@@ -17,6 +17,8 @@ final class CoordinatorProbes: Sendable {
     private let pool: WirePool
     /// Receives each node's liveness from the system range's leader; not a Raft follower.
     private let follower: ClusterFollower
+    /// Two heartbeat intervals, because an idle coordinator holds its replies for up to one.
+    private static let replyMillisecondsMax: UInt64 = 450
     private let history = Mutex(ProbeHistory())
 
     init(me: NodeID, pool: WirePool, follower: ClusterFollower) {
@@ -26,15 +28,26 @@ final class CoordinatorProbes: Sendable {
     }
 
     /// Runs one round: concurrently probes all coordinators that are not lost or removed.
-    func probe(_ state: ClusterState) async {
+    ///
+    /// - Parameters:
+    ///   - replies: When each coordinator last replied to a Raft heartbeat of this node.
+    ///   - isIdle: Lets a recent reply stand in for a probe.
+    func probe(_ state: ClusterState, replies: [NodeID: MonotonicTime], isIdle: Bool) async {
         let nodes = state.nodes(of: .coordinator)
-            .filter { $0.id != me && $0.membership != .lost && $0.membership != .left }
-        var responses = [me: true]
+            .filter { $0.id != me && $0.membership != .lost && $0.membership != .left }.map(\.id)
+        let now = follower.clocks.monotonic.milliseconds
+        let skipped = replies.filter { node, time in
+            isIdle && nodes.contains(node) && now < time.milliseconds + Self.replyMillisecondsMax
+        }
+        var responses = skipped.mapValues { _ in true }
+        responses[me] = true
         await withTaskGroup(of: (NodeID, Bool).self) { group in
-            for node in nodes { group.addTask { (node.id, await self.responds(node.id)) } }
+            for node in nodes where skipped[node] == nil {
+                group.addTask { (node, await self.responds(node)) }
+            }
             for await (node, hasResponded) in group { responses[node] = hasResponded }
         }
-        history.withLock { [responses] in $0.record(responses) }
+        history.withLock { [responses] in $0.record(responses, replies, skipped: skipped) }
     }
 
     /// The health of each coordinator, from the probes and from shutdown notices. A node may still
@@ -67,9 +80,18 @@ struct ProbeHistory: Sendable {
 
     /// Consecutive probes without a response, for each node of the last round.
     private var misses: [NodeID: Int] = [:]
+    /// The nodes that the last round did not probe, each with the time of its Raft reply.
+    private var skipped: [NodeID: MonotonicTime] = [:]
 
-    mutating func record(_ responses: [NodeID: Bool]) {
-        let before = misses
+    /// A node that fails just before a round that skips it is counted down no later for that: the
+    /// round becomes a miss once the next probe fails, if no Raft reply has come since.
+    mutating func record(
+        _ responses: [NodeID: Bool], _ replies: [NodeID: MonotonicTime] = [:],
+        skipped: [NodeID: MonotonicTime] = [:]
+    ) {
+        var before = misses
+        for (node, time) in self.skipped where replies[node] == time { before[node] = 1 }
+        self.skipped = skipped
         misses = [:]
         for (node, hasResponded) in responses {
             misses[node] = hasResponded ? 0 : min(Self.missesUntilDown, (before[node] ?? 0) + 1)

@@ -14,7 +14,8 @@ import Placement
 /// ```
 ///
 /// A node that sends a shutdown notice is *stopped*: unavailable like one that is down, but for a
-/// known reason.
+/// known reason. A storage node repeats that notice while it opens a large disk, which puts off
+/// the time at which it is lost by up to ``startMillisecondsMax``.
 package struct Liveness: Equatable, Sendable {
     package enum State: Equatable, Sendable { case up, suspect, down, stopped }
 
@@ -73,14 +74,20 @@ package struct Liveness: Equatable, Sendable {
         /// When the last heartbeat arrived or, before the first, when this leader began to expect
         /// one.
         package fileprivate(set) var lastHeartbeatAt: UInt64
+        /// The same, without shutdown notices.
+        fileprivate var lastServedAt: UInt64
         /// Whether this leader has received a heartbeat from the node.
         package fileprivate(set) var isReported: Bool
+        /// The ``Liveness/version`` of its last change, apart from changes of its usage.
+        package fileprivate(set) var changedIn: UInt64
         /// Used only by `dstnode status`, so a change does not raise the version.
         package fileprivate(set) var clockSkew = ClockSkew()
     }
 
     package static let suspectAfterMilliseconds: UInt64 = 3_000
     package static let downAfterMilliseconds: UInt64 = 10_000
+    /// Bounded, because a node whose start fails again and again would otherwise never be lost.
+    package static let startMillisecondsMax: UInt64 = 3_600_000
     /// Changes of used and free space raise ``version`` at most this often.
     package static let spaceIntervalMilliseconds: UInt64 = 1_000
 
@@ -100,8 +107,10 @@ package struct Liveness: Equatable, Sendable {
     /// counts as up, and times out as if it had just sent one.
     package mutating func expect(_ node: NodeID, now: UInt64) {
         guard entries[node] == nil else { return }
-        entries[node] = Entry(state: .up, report: Report(), lastHeartbeatAt: now, isReported: false)
         version += 1
+        entries[node] = Entry(
+            state: .up, report: Report(), lastHeartbeatAt: now, lastServedAt: now,
+            isReported: false, changedIn: version)
     }
 
     /// - Parameter isLeaving: The heartbeat is a shutdown notice.
@@ -109,9 +118,16 @@ package struct Liveness: Equatable, Sendable {
         _ node: NodeID, _ report: Report, isLeaving: Bool, now: UInt64
     ) {
         let before = entries[node]
+        let servedAt = isLeaving ? before?.lastServedAt ?? now : now
         var after = Entry(
-            state: isLeaving ? .stopped : .up, report: report, lastHeartbeatAt: now,
-            isReported: true)
+            state: isLeaving ? .stopped : .up, report: report,
+            lastHeartbeatAt: min(now, servedAt + Self.startMillisecondsMax), lastServedAt: servedAt,
+            isReported: true, changedIn: before?.changedIn ?? 0)
+        // A node that is still opening its disk does not know its usage.
+        if isLeaving, report.usedBytes == 0, report.freeBytes == 0, let known = before?.report {
+            (after.report.usedBytes, after.report.freeBytes) = (known.usedBytes, known.freeBytes)
+            after.report.sizeMix = known.sizeMix
+        }
         if let offset = report.clockOffsetMilliseconds {
             // A node that was down may be back with another clock.
             if let before, before.state == .up || before.state == .suspect {
@@ -122,9 +138,10 @@ package struct Liveness: Equatable, Sendable {
         entries[node] = after
         guard let before, !Self.differsUrgently(before, after) else {
             version += 1
+            entries[node]?.changedIn = version
             return
         }
-        if Self.differsInSpace(before.report, report) { hasSpaceChanged = true }
+        if Self.differsInSpace(before.report, after.report) { hasSpaceChanged = true }
         publishSpace(now: now)
     }
 
@@ -149,8 +166,9 @@ package struct Liveness: Equatable, Sendable {
                 elapsed >= Self.downAfterMilliseconds
                 ? .down : elapsed >= Self.suspectAfterMilliseconds ? .suspect : .up
             if state != entry.state {
-                entries[node]?.state = state
                 version += 1
+                entries[node]?.state = state
+                entries[node]?.changedIn = version
             }
         }
         publishSpace(now: now)

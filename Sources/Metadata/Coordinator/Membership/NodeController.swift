@@ -382,6 +382,9 @@ actor NodeController {
 
     // MARK: Failure detection
 
+    /// Enough for all disks of one machine.
+    private static let lossesPerTickMax = 64
+
     /// Updates the nodes' states, and marks those without a heartbeat for `REPAIR_DELAY` as lost.
     func tick() async {
         guard await currentEntries != nil else { return }
@@ -433,8 +436,9 @@ actor NodeController {
         guard state.repairDelayMilliseconds > 0, !Mutation.isOnForTest(.neverMarkLost) else {
             return
         }
+        var changes: [ProtoSetMembership] = []
         for node in liveness.unresponsive(for: UInt64(state.repairDelayMilliseconds), now: now) {
-            guard let known = state.nodes[node],
+            guard changes.count < Self.lossesPerTickMax, let known = state.nodes[node],
                 known.membership == .member || known.membership == .draining,
                 let lastContact = liveness.entries[node]?.lastHeartbeatAt,
                 now >= lastContact + repairDelay.lostAfterMilliseconds(of: known.role, now: now)
@@ -443,13 +447,19 @@ actor NodeController {
                 logger.notice(
                     "drained node removed: no heartbeat within REPAIR_DELAY",
                     metadata: ["node": "\(known.name) \(node)"])
-                _ = await propose { $0.setMembership = .of(node, .left) }
+                changes.append(.of(node, .left))
                 continue
             }
             logger.warning(
                 "node marked lost: no heartbeat within REPAIR_DELAY",
                 metadata: ["node": "\(known.name) \(node)", "role": "\(known.role)"])
-            _ = await propose { $0.setMembership = .of(node, .lost) }
+            changes.append(.of(node, .lost))
+        }
+        // Together, so that the loss of a machine is planned once, and not once for each disk.
+        await withTaskGroup(of: Void.self) { group in
+            for change in changes {
+                group.addTask { _ = await self.propose { $0.setMembership = change } }
+            }
         }
     }
 

@@ -36,7 +36,10 @@ struct VoterController: Sendable {
             } else {
                 try await clocks.tick(every: Self.pause)
             }
-            await probes.probe(mirror.state)
+            await probes.probe(
+                mirror.state,
+                replies: (consensus as? any RunningConsensus)?.heartbeatReplyTimes ?? [:],
+                isIdle: paced.mode == .idle)
             let health = probes.coordinators(of: mirror.state).mapValues(\.health)
             if exchange(&lastHealth, with: health) == health, isSettled, paced.mode == .idle {
                 continue

@@ -10,6 +10,21 @@ import Wire
 /// out. Every response follows a linearizable read, so the caller knows that its view was not
 /// stale.
 final class WatchService: Sendable {
+    private struct Changes {
+        let value: ProtoChanges
+        /// A reply with only this field; empty if nothing has changed. The watches that share a
+        /// read also share the encoding, which for a full state costs more than the rest of the
+        /// reply.
+        let encoded: ByteBuffer
+    }
+
+    private struct SharedRead {
+        let since: UInt64
+        let index: UInt64
+        let until: UInt64
+        let changes: Task<Changes?, any Error>
+    }
+
     let consensus: any RunningConsensus
     /// This node's in-memory copy of the system range.
     let mirror: SystemMirror
@@ -24,9 +39,11 @@ final class WatchService: Sendable {
     private let review: Review
     private let reviewed = Atomic<UInt64>(0)
     private let gateways = Mutex(GatewayRevisions())
-    /// Caches the last read that found no changes. It is valid while the applied index stays the
-    /// same.
-    private let unchanged = Mutex<(index: UInt64, until: UInt64, changes: ProtoChanges)?>(nil)
+    /// The reads that watches of one revision share. Each is valid while the applied index stays
+    /// the same, and expires with a round of watches, so that a stalled or damaged replica is still
+    /// detected.
+    private let reads = Mutex<[SharedRead]>([])
+    private static let readsMax = 8
     /// Raised by each gateway's watch, to wake the callers of `barrier`.
     private let progressed = ChangeSignal()
 
@@ -47,7 +64,8 @@ final class WatchService: Sendable {
     /// processed.
     var reviewedCount: UInt64 { reviewed.load(ordering: .relaxed) }
 
-    func handle(_ call: ServerCall) async throws -> ProtoWatchReply {
+    /// - Returns: An encoded `WatchReply`.
+    func handle(_ call: ServerCall) async throws -> ByteBuffer {
         let request: ProtoWatchRequest = try call.decode()
         let generation = changed.generation
         guard consensus.isLeader(.system) else { return await notLeader() }
@@ -71,51 +89,74 @@ final class WatchService: Sendable {
             guard let recent = try await changes(since: known, call) else {
                 return await notLeader()
             }
-            _ = try await admit(request, from: call.peer.role, to: recent)
+            _ = try await admit(request, from: call.peer.role, to: recent.value)
         }
         guard let changes = try await changes(since: request.revision, call) else {
             return await notLeader()
         }
-        let mark = try await admit(request, from: call.peer.role, to: changes)
+        let mark = try await admit(request, from: call.peer.role, to: changes.value)
         if mark != nil { reviewed.wrappingAdd(1, ordering: .relaxed) }
-        return .with { reply in
+        let reply = ProtoWatchReply.with { reply in
             reply.status = .done
             if let mark { reply.mark = mark }
-            if changes.revision != request.revision || changes.isFull {
-                reply.changes = changes
-            }
             if request.livenessVersion != liveness.version || request.leaderTerm != liveness.term {
-                reply.liveness = liveness.entries.map { .of($0, $1) }
+                // Storage nodes are many, and use no other node's usage. Each gets only the states
+                // that have changed, if it has the others.
+                let hasOthers =
+                    call.peer.role == .storage && request.featureVersion >= FeatureVersion.upkeep
+                    && request.leaderTerm == liveness.term && !changes.value.isFull
+                    && request.livenessVersion < liveness.version
+                let known = hasOthers ? request.livenessVersion : 0
+                reply.liveness = liveness.entries.compactMap {
+                    $1.changedIn > known ? .of($0, $1) : nil
+                }
             }
             reply.livenessVersion = liveness.version
             reply.leaderTerm = liveness.term
         }
+        // Protobuf decodes two messages in a row as one that has the fields of both.
+        var bytes = ByteBuffer(message: reply)
+        bytes.writeImmutableBuffer(changes.encoded)
+        return bytes
     }
 
     /// - Returns: `nil` if this node does not lead.
-    private func changes(since revision: UInt64, _ call: ServerCall) async throws -> ProtoChanges? {
-        let index = consensus.leasedIndex(of: .system)
-        let now = clocks.monotonic.milliseconds
-        if let last = unchanged.withLock({ $0 }), last.index == index, now < last.until,
-            last.changes.revision == revision
-        {
-            return last.changes
+    private func changes(since revision: UInt64, _ call: ServerCall) async throws -> Changes? {
+        // Without the lease, a read confirms the leadership only for the watches that precede it.
+        guard let index = consensus.leasedIndex(of: .system) else {
+            return try await read(since: revision, deadline: call.deadline)
         }
+        let now = clocks.monotonic.milliseconds
+        let deadline = call.deadline
+        let shared = reads.withLock { reads in
+            reads.removeAll { $0.index != index || $0.until <= now }
+            if let same = reads.first(where: { $0.since == revision }) { return same.changes }
+            let changes = Task { try await read(since: revision, deadline: deadline) }
+            let until = now + UInt64(ClusterViewLimits.watchWaitMilliseconds)
+            reads = reads.suffix(Self.readsMax - 1)
+            reads.append(SharedRead(since: revision, index: index, until: until, changes: changes))
+            return changes
+        }
+        if let changes = try await shared.value { return changes }
+        // The shared read had another watch's deadline.
+        return try await read(since: revision, deadline: call.deadline)
+    }
+
+    private func read(since revision: UInt64, deadline: NIODeadline) async throws -> Changes? {
         let query = ProtoSystemQuery.with { $0.getChanges.since = revision }
         let outcome = await consensus.query(
-            .system, try query.serializedBytes(), deadline: call.deadline)
+            .system, try query.serializedBytes(), deadline: deadline)
         guard case .done(let bytes) = outcome else { return nil }
         let response = try ProtoSystemResponse(serializedBytes: bytes)
         guard response.failure == .none else {
             throw WireFailure(.internalError, response.failure.summary(response.detail))
         }
-        if let index, response.changes.revision == revision, !response.changes.isFull {
-            // Expire the cache with each round of watches, so that a stalled or damaged replica is
-            // still detected.
-            let until = now + UInt64(ClusterViewLimits.watchWaitMilliseconds)
-            unchanged.withLock { $0 = (index, until, response.changes) }
+        let reply = ProtoWatchReply.with {
+            if response.changes.revision != revision || response.changes.isFull {
+                $0.changes = response.changes
+            }
         }
-        return response.changes
+        return Changes(value: response.changes, encoded: ByteBuffer(message: reply))
     }
 
     /// - Returns: The caller's next mark; `nil` for a coordinator.
@@ -135,7 +176,7 @@ final class WatchService: Sendable {
     /// Waits until each gateway has either applied `revision` or stopped serving because its view
     /// is stale. After that, no gateway serves requests by an older revision. This takes at most
     /// `ClusterViewLimits.staleAfterMilliseconds`.
-    private func barrier(_ revision: UInt64, _ call: ServerCall) async -> ProtoWatchReply {
+    private func barrier(_ revision: UInt64, _ call: ServerCall) async -> ByteBuffer {
         let end = clocks.monotonic.milliseconds + ClusterViewLimits.staleAfterMilliseconds
         while clocks.monotonic.milliseconds < end {
             let generation = progressed.generation
@@ -152,7 +193,7 @@ final class WatchService: Sendable {
             }
             await progressed.wait(past: generation, atMost: .milliseconds(100), on: call.eventLoop)
         }
-        return .with { $0.status = .done }
+        return ByteBuffer(message: ProtoWatchReply.with { $0.status = .done })
     }
 
     private func isNew(_ request: ProtoWatchRequest, _ version: UInt64, _ term: UInt64) -> Bool {
@@ -160,14 +201,15 @@ final class WatchService: Sendable {
             || term != request.leaderTerm
     }
 
-    private func notLeader() async -> ProtoWatchReply {
+    private func notLeader() async -> ByteBuffer {
         let leader = await consensus.state(of: .system)?.leader
         let address = leader.flatMap { mirror.state.nodes[$0]?.address }
-        return .with {
+        let reply = ProtoWatchReply.with {
             $0.status = .notLeader
             if let leader { $0.leader = leader.data }
             $0.leaderAddress = address ?? ""
         }
+        return ByteBuffer(message: reply)
     }
 }
 

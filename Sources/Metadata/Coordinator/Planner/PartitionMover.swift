@@ -31,8 +31,11 @@ struct PartitionMover: Sendable {
     /// assignment of partitions waits for them.
     let areDisksStarting: @Sendable () -> Bool
 
-    /// How long the set of storage nodes must stay the same before the first assignment.
-    static let settleMilliseconds: UInt64 = 1_000
+    /// How long the set of storage nodes must stay the same before the first assignment. Machines
+    /// with many disks start further apart, and a late one would cause many moves.
+    static func settleMilliseconds(nodeCount: Int) -> UInt64 {
+        UInt64(min(max(1_000, 100 * nodeCount), 10_000))
+    }
     static let pause = Duration.milliseconds(250)
     /// The pause after a round that ended with more steps to take.
     static let busyPause = Duration.milliseconds(10)
@@ -280,7 +283,8 @@ struct PartitionMover: Sendable {
             failures: queue.failures(now: now),
             isSettled: !areDisksStarting()
                 && (isComplete
-                    || now - roundState.changedAt.milliseconds >= Self.settleMilliseconds)
+                    || now - roundState.changedAt.milliseconds
+                        >= Self.settleMilliseconds(nodeCount: storage.count))
         )
     }
 

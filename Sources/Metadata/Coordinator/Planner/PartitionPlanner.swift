@@ -91,7 +91,9 @@ package struct PartitionPlanner: Sendable {
         guard state.replicationFactor > 0 else { return (nil, []) }
         let candidates = state.nodes(of: .storage).filter(\.isMember)
         // Create erasure-coded pools before the first assignment, which lets writes begin.
-        if let pool = newPool(on: candidates) { return (Change(command: pool, deferred: []), []) }
+        if isAssigned || isSettled, let pool = newPool(on: candidates) {
+            return (Change(command: pool, deferred: []), [])
+        }
         if isAssigned { return plan(with: candidates) }
         let ready = candidates.filter { up.contains($0.id) }
         guard isSettled, ready.count >= state.targetReplicationFactor else { return (nil, []) }

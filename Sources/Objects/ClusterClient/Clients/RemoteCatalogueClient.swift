@@ -28,8 +28,9 @@ package struct RemoteCatalogueClient: CatalogueClient {
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
     ) async throws(CatalogueClientError) -> ProtoRangeResponse {
         let range = try range(of: bucket)
-        if case .getObject = query.kind, let local = client.localLookup(of: range),
-            let response = await client.lookUp(query, of: range, by: local)
+        if case .getObject = query.kind,
+            let response = await client.lookUp(
+                query, of: range, mayBatch: follower.activeFeatureVersion >= FeatureVersion.upkeep)
         {
             return response
         }

@@ -36,7 +36,7 @@ struct SimulateClusterCommand: ParsableCommand {
 
     func run() throws {
         if list {
-            for scenario in Scenario.all + [.large] {
+            for scenario in Scenario.all + Scenario.onRequest {
                 Terminal.print("\(scenario.name): \(scenario.purpose)")
             }
             return

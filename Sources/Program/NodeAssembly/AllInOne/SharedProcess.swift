@@ -207,7 +207,10 @@ package final class SharedProcess: Sendable {
     /// Where the storage node and the gateway look for coordinators. Before they first join, this
     /// waits for the local coordinator to be in a cluster that supports a shared port.
     func seeds(hasJoined: Bool) async -> [String] {
-        var backoff = Backoff(from: .milliseconds(2), to: Self.joinPauseMax, factor: 1.1)
+        // Every disk waits here.
+        let first = Duration.milliseconds(2 * max(1, disks?.all.count ?? 1))
+        var backoff = Backoff(
+            from: min(first, Self.joinPauseMax), to: Self.joinPauseMax, factor: 1.1)
         while !Task.isCancelled {
             if !replicas.isEmpty || runsWithoutReplica, hasJoined || supportsSharedPort == true {
                 return await [advertised] + peers()
@@ -219,13 +222,11 @@ package final class SharedProcess: Sendable {
 
     /// Older nodes do not name the node that they dial. `nil` while the version is unknown.
     private var supportsSharedPort: Bool? {
-        let views =
-            state.withLock { Array($0.coordinators.values) }.compactMap(\.clusterState)
-            + (disks?.runs.compactMap { $0.parts?.node.map } ?? [])
-        guard let cluster = views.first(where: { $0.cluster != nil }) else {
-            return nil
-        }
-        return cluster.featureVersion >= FeatureVersion.interoperability
+        let coordinators = state.withLock { Array($0.coordinators.values) }
+        let cluster =
+            coordinators.lazy.compactMap(\.clusterState).first { $0.cluster != nil }
+            ?? disks?.runs.first { $0.parts?.node.hasMap == true }?.parts?.node.map
+        return cluster.map { $0.featureVersion >= FeatureVersion.interoperability }
     }
 
     // MARK: Status

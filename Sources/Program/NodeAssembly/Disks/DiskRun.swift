@@ -99,6 +99,7 @@ final class DiskRun: Sendable {
             shared: disks.shared)
         if disks.savesZone { AutomaticZone.save(base.configuration.zone, for: base) }
         let node = disks.makeNode(for: facts, on: base)
+        probe.skipProbes { [weak node] in node?.takesProbe() ?? true }
         var failure: (any Error)?
         do {
             try await CloneCheck(base: base).guarding {

@@ -31,6 +31,10 @@ final class DiskSet: Sendable {
         var unnamedTarget: NodeID?
     }
 
+    /// The disks that save the catalogue's position within seconds. Each save costs a hard disk
+    /// several seeks.
+    private static let promptMarkCount = 4
+
     let host: NodeHost
     let survey: DiskSurvey
     let shared: SharedProcess?
@@ -83,7 +87,7 @@ final class DiskSet: Sendable {
     /// Blocks.
     func makeNode(for facts: DiskFacts, on base: NodeBase) -> StorageNode {
         let id = base.directory.identity.node
-        let disk = StorageNode.Disk(
+        var disk = StorageNode.Disk(
             machine: host.configuration.machine, path: facts.path, diskCount: survey.disks.count,
             repairRate: repairRate,
             admission: { self.blocker(to: id, on: facts, featureVersion: $0, isRegistered: $1) },
@@ -92,6 +96,13 @@ final class DiskSet: Sendable {
                 return DiskRules.sharingNotes(self.runs.map(\.facts))
                     + (self.shared?.replicaNotes ?? [])
             })
+        disk.sharedPool = { self.all.first(where: \.isServing)?.run?.parts?.base.pool }
+        disk.savesMarkLazily = {
+            // The last disks, because the first ones hold the catalogue that the mark checks.
+            let prompt = self.all.lazy.filter(\.isServing).suffix(Self.promptMarkCount)
+            return prompt.count == Self.promptMarkCount
+                && !prompt.contains { $0.path == facts.path }
+        }
         // A replica may have to move to any of them.
         let mayHoldReplica =
             shared != nil && facts.fitsReplica && survey.disks.count >= ReplicaPlan.replicaCount

@@ -22,6 +22,7 @@ final class DiskProbe: Sendable {
     private let write: @Sendable () throws(DurableFileError) -> Void
     private let thread = DiskThread(name: "disk-probe", jobCountMax: 1)
     private let state = Mutex(State())
+    private let isDue = Mutex<@Sendable () -> Bool>({ true })
 
     /// - Parameter write: The blocking write that tests the disk.
     init(clocks: any Clocks, write: @escaping @Sendable () throws(DurableFileError) -> Void) {
@@ -54,6 +55,11 @@ final class DiskProbe: Sendable {
         return "has not responded for \(age / 1000) s"
     }
 
+    /// Lets `isDue` decide which of the periodic probes are made, while none has failed.
+    func skipProbes(unless isDue: @escaping @Sendable () -> Bool) {
+        self.isDue.withLock { $0 = isDue }
+    }
+
     /// Probes until cancelled.
     func run() async {
         while !Task.isCancelled {
@@ -64,6 +70,7 @@ final class DiskProbe: Sendable {
 
     /// Begins a probe unless one is in flight, so that probes do not pile up on a hung disk.
     func begin() {
+        guard isDue.withLock({ $0 })() || state.withLock({ $0.failure != nil }) else { return }
         let now = clocks.monotonic
         let isFirst = state.withLock { state in
             if state.beganAt != nil { return false }

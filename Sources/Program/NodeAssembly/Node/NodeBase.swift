@@ -9,6 +9,7 @@ import NIOCore
 import NIOPosix
 import NodeConfiguration
 import ServiceLifecycle
+import StorageNode
 import Telemetry
 import Wire
 
@@ -76,6 +77,9 @@ package struct NodeBase: Sendable {
             certificates: certificates, group: group, logger: logger, cluster: cluster,
             addressOf: { shared?.address(of: $0) ?? addresses.address(of: $0) })
         dialling.localNodes = shared?.localNodes
+        if configuration.role == .storage {
+            dialling.settings.idleTimeout = StorageNodeLimits.idleConnectionTimeout
+        }
         pool = WirePool(dialling)
         server = WireServer(certificates: certificates, logger: logger, cluster: cluster)
         certificateController =

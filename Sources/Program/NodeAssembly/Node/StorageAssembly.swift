@@ -10,12 +10,15 @@ import Telemetry
 /// Builds a `StorageNode` from a ``NodeBase`` and its settings, and runs it.
 enum StorageAssembly {
     static func run(_ base: NodeBase) async throws {
+        let probe = DiskProbe(base.directory, clocks: base.clocks)
         let node = node(
-            on: base, sharesCatalogueDisk: base.configuration.isAllInOne, problems: base.problems)
+            on: base, probe: probe, sharesCatalogueDisk: base.configuration.isAllInOne,
+            problems: base.problems)
         let catchUp = CatchUp(node)
+        probe.skipProbes { [weak node] in node?.takesProbe() ?? true }
         try await base.serve(
             NodeChecks(
-                isOpen: { node.isOpen }, disk: DiskProbe(base.directory, clocks: base.clocks),
+                isOpen: { node.isOpen }, disk: probe,
                 problem: { node.problem }, unreadiness: { await node.unreadiness() },
                 redundancy: { catchUp.blocker() },
                 departing: DepartureHooks(
@@ -34,9 +37,11 @@ enum StorageAssembly {
     }
 
     /// Creates the node and registers its metrics. Blocks.
+    ///
+    /// - Parameter probe: `nil` for a disk of `DATA_PATHS`, whose supervisor acts on its probe.
     static func node(
-        on base: NodeBase, disk: StorageNode.Disk? = nil, sharesCatalogueDisk: Bool,
-        problems: @escaping @Sendable () -> [String]
+        on base: NodeBase, disk: StorageNode.Disk? = nil, probe: DiskProbe? = nil,
+        sharesCatalogueDisk: Bool, problems: @escaping @Sendable () -> [String]
     ) -> StorageNode {
         let configuration = base.configuration
         let directory = base.directory
@@ -55,6 +60,7 @@ enum StorageAssembly {
             clusterIsKnown: { try directory.join($0) })
         dependencies.problems = problems
         dependencies.disk = disk
+        dependencies.isDiskFaulty = { probe?.fault != nil }
         dependencies.raiseDirectoryFormat = { try directory.raiseFormat() }
         let node = StorageNode(settings, on: dependencies)
         registerMetrics(of: node, on: base)
