@@ -11,7 +11,8 @@ package enum FeatureVersion {
     /// Release 0.4.0: page checksums, catalogue replicas on several disks of one machine, erasure
     /// coding of small chunks, and direct reads.
     package static let integrity = 5
-    /// Release 0.5.0: the identity of backup targets, and the order and read-back of backups.
+    /// Release 0.5.0: the identity of backup targets, the order and read-back of backups, and the
+    /// hint to read ahead.
     package static let upkeep = 6
     /// Release 0.5.0: the history of removed versions.
     package static let undo = 6

@@ -4,10 +4,13 @@ import Foundation
 /// Hashes concurrent messages together, four at a time in vector lanes, for little more than
 /// the CPU time of one.
 ///
-/// It has no thread. Each ``Stream`` copies its bytes into segments and queues them. The caller
-/// that finds all lanes filled, or a queue too long, hashes one segment of its own and one each of
-/// up to three other streams. No stream waits for another one's bytes; at most it waits for a step
-/// that another thread has begun, which takes as long as hashing one segment.
+/// Each ``Stream`` copies its bytes into segments and queues them. The caller that finds all lanes
+/// filled, or a queue too long, hashes one segment of its own and one each of up to three other
+/// streams. No stream waits for another one's bytes; at most it waits for a step that another
+/// thread has begun, which takes as long as hashing one segment.
+///
+/// A single stream has nothing to share a step with. Its segments go to a helper thread, if there
+/// is one, so that the caller can encrypt and send meanwhile.
 // `condition` guards the variables here and the queue and state of every lane.
 package final class MD5Lanes: @unchecked Sendable {
     package static let segmentBytes = 64 << 10
@@ -24,7 +27,12 @@ package final class MD5Lanes: @unchecked Sendable {
     private var openCount = 0
     private var queuedCount = 0
 
-    package init() {}
+    private let helper: DiskThread?
+    private var isHelping = false
+
+    package init(helper: DiskThread? = nil) { self.helper = helper }
+
+    deinit { helper?.stop() }
 
     /// Segments that wait to be hashed.
     package var backlog: Int { condition.withLock { queuedCount } }
@@ -118,6 +126,7 @@ package final class MD5Lanes: @unchecked Sendable {
             while !lane.queue.isEmpty {
                 let isOverLimit =
                     lane.queue.count > Self.streamQueueMax || queuedCount > Self.queueMax
+                if !isOverLimit, leavesToHelper(lane) { break }
                 let fillsLanes = !lane.isBusy && ready.count >= min(Self.laneCount, openCount)
                 guard isOverLimit || fillsLanes else { break }
                 advance(lane)
@@ -134,6 +143,20 @@ package final class MD5Lanes: @unchecked Sendable {
     }
 
     // MARK: With the lock held
+
+    /// Wakes the helper once half the stream's queue is filled, so that it is woken less often.
+    private func leavesToHelper(_ lane: Lane) -> Bool {
+        guard let helper, openCount == 1 else { return false }
+        if !isHelping, lane.queue.count >= Self.streamQueueMax / 2 {
+            isHelping = helper.offer { [self] in
+                condition.withLock {
+                    while openCount == 1, let lane = ready.first { advance(lane) }
+                    isHelping = false
+                }
+            }
+        }
+        return true
+    }
 
     /// Hashes the lane's next segment, or waits for the thread that does. Releases the lock
     /// meanwhile.

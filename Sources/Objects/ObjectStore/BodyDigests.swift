@@ -2,6 +2,25 @@ import Core
 import NIOCore
 import S3
 
+/// The digests of an object that is copied whole, which the copy need not compute again. Reading
+/// the source verifies each block's authentication tag, so the bytes are those that had these
+/// digests.
+struct KnownDigests: Sendable {
+    var md5: [UInt8]?
+    var checksum: ObjectChecksum?
+
+    init() {}
+
+    /// - Parameter source: With its checksum in plaintext.
+    init(of source: ObjectInfo) {
+        guard source.hasOwnDigests else { return }
+        if source.partCount == 0, !source.head.hasCustomerKey {
+            md5 = Hex.decode(source.etag).flatMap { $0.count == 16 ? $0 : nil }
+        }
+        if source.checksum?.isComposite == false { checksum = source.checksum }
+    }
+}
+
 /// Computes the digests of one body while it is uploaded: the MD5 for the ETag, and the requested
 /// checksums.
 package struct BodyDigests: ~Copyable {
@@ -12,24 +31,34 @@ package struct BodyDigests: ~Copyable {
         let defaultCRC: [UInt8]
     }
 
-    /// One of these two is set.
+    /// One of these three is set.
+    private let knownMD5: [UInt8]?
     private var md5: Digest?
     private var sharedMD5: MD5Lanes.Stream?
     private let algorithm: ObjectChecksum.Algorithm?
+    private var knownChecksum: [UInt8]?
     private var hasher: ChecksumHasher?
     private var defaultCRC: CRC64NVME?
 
     /// - Parameter lanes: If set, computes the MD5 in a batch with those of other uploads.
     package init(_ claims: BodyClaims, lanes: MD5Lanes? = nil) {
-        if let lanes {
+        knownMD5 = claims.known.md5
+        if let lanes, claims.known.md5 == nil {
             md5 = nil
             sharedMD5 = MD5Lanes.Stream(lanes)
         } else {
-            md5 = Digest(.md5)
+            md5 = claims.known.md5 == nil ? Digest(.md5) : nil
             sharedMD5 = nil
         }
-        algorithm = claims.checksum ?? claims.declared?.algorithm
-        if let algorithm { hasher = ChecksumHasher(algorithm.s3Algorithm) } else { hasher = nil }
+        let algorithm = claims.checksum ?? claims.declared?.algorithm
+        self.algorithm = algorithm
+        let known = claims.known.checksum.flatMap { $0.algorithm == algorithm ? $0.value : nil }
+        knownChecksum = known
+        if let algorithm, known == nil {
+            hasher = ChecksumHasher(algorithm.s3Algorithm)
+        } else {
+            hasher = nil
+        }
         defaultCRC = claims.needsDefaultCRC ? CRC64NVME() : nil
     }
 
@@ -43,13 +72,14 @@ package struct BodyDigests: ~Copyable {
     }
 
     package consuming func finish() -> Values {
-        let value = hasher.take()?.finish().bytes
+        let computed = hasher.take()?.finish().bytes
+        let value = computed ?? knownChecksum
         let checksum = algorithm.flatMap { algorithm in
             value.map { ObjectChecksum(algorithm: algorithm, value: $0) }
         }
         let crc = defaultCRC?.value.bigEndianBytes ?? []
         let own = md5.take()?.finish()
         let shared = sharedMD5.take()?.finish()
-        return Values(md5: own ?? shared ?? [], checksum: checksum, defaultCRC: crc)
+        return Values(md5: own ?? shared ?? knownMD5 ?? [], checksum: checksum, defaultCRC: crc)
     }
 }

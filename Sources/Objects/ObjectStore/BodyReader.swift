@@ -12,6 +12,7 @@ package final class BodyReader {
     /// The object offset of the next byte to return. The cursor is up to two steps ahead.
     private var position: Int
     private let blocksMax: Int
+    private var readAhead: ReadAhead?
     private var dataKey: (wrapped: ProtoWrappedKey, bytes: [UInt8])?
     /// The prefetched step, with the cursor as it was before that step.
     private var prefetched: (step: ReadStep, transfer: Transfer?, before: ReadCursor)?
@@ -49,6 +50,12 @@ package final class BodyReader {
         self.cursor = cursor
         position = cursor.position
         self.blocksMax = blocksMax
+        if let bytes = reading.readAheadBytes,
+            cursor.end - cursor.position > blocksMax * Limits.blockBytes,
+            reading.cluster.snapshot.readsAhead
+        {
+            readAhead = ReadAhead(cursor, bytesMax: bytes)
+        }
     }
 
     /// A cursor at the next byte to return.
@@ -123,6 +130,7 @@ package final class BodyReader {
 
     private func nextStep(waitsForParts: Bool) async throws(ObjectStoreError) -> ReadStep? {
         while true {
+            while let span = readAhead?.next(after: cursor) { hint(span) }
             switch try cursor.next(blocksMax: blocksMax) {
             case .step(let step): return step
             case .end: return nil
@@ -134,6 +142,16 @@ package final class BodyReader {
                 try cursor.add(try await reading.parts(upload, offset))
             }
         }
+    }
+
+    /// Tells the nodes from which the span would be fetched now to load it from their disks.
+    private func hint(_ span: BlockSpan) {
+        if span.chunk.profile == nil {
+            guard let node = candidates(span.chunk).first else { return }
+            return reading.chunks.readAhead(span.blocks, of: span.chunk, on: node)
+        }
+        // Reading the span reports an invalid one.
+        try? FragmentReader(reading, span).readAhead(span.blocks)
     }
 
     /// - Returns: `nil` if there is no candidate node or no key. Reading the span then searches for

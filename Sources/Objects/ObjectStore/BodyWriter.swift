@@ -34,6 +34,7 @@ package struct BodyClaims: Sendable {
     /// Compute CRC64NVME as well, whatever `checksum` is. Set for the parts of an upload without a
     /// checksum algorithm, whose object gets a checksum that is combined from these.
     var needsDefaultCRC: Bool
+    var known = KnownDigests()
 
     package init(
         contentMD5: [UInt8]? = nil, checksum: ObjectChecksum.Algorithm? = nil,
@@ -43,6 +44,12 @@ package struct BodyClaims: Sendable {
         self.checksum = checksum
         self.declared = declared
         self.needsDefaultCRC = needsDefaultCRC
+    }
+
+    func knowing(_ digests: KnownDigests) -> BodyClaims {
+        var claims = self
+        claims.known = digests
+        return claims
     }
 }
 
@@ -88,7 +95,7 @@ package struct BodyWriter: Sendable {
     /// Lowers the size limit for inline bodies, to protect the coordinators' disks.
     let load: (any CatalogueLoadClient)?
     /// Computes the MD5s of concurrent uploads in batches.
-    let md5Lanes = MD5Lanes()
+    let md5Lanes = MD5Lanes(helper: DiskThread(name: "md5", jobCountMax: 1))
 
     /// - Parameter length: The exact number of bytes that the source will yield; `nil` if unknown.
     /// - Throws: ``ObjectStoreError``, or the source's error. The chunks are discarded then.

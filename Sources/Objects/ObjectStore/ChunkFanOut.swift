@@ -139,6 +139,8 @@ final class ChunkFanOut: Sendable {
         return decision
     }
 
+    var isDecided: Bool { state.withLock { $0.decision != nil } }
+
     /// The nodes that refused the chunk for lack of space.
     var fullNodes: [NodeID] { state.withLock { $0.fullNodes } }
 

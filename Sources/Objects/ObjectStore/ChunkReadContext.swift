@@ -27,6 +27,8 @@ struct ChunkReadContext: Sendable {
     /// Returns blocks whole and still encrypted. Blocks under a customer's key cannot be decrypted
     /// then, so only their node's checksums verify them.
     var keepsCiphertext = false
+    /// How far beyond the current chunk the storage nodes read ahead; `nil` to send them no hints.
+    var readAheadBytes: Int? = 0
 
     /// The nodes that recently failed or were slow.
     var avoidedNodes: Set<NodeID> {

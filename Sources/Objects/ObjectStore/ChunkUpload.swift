@@ -13,6 +13,7 @@ struct ChunkWriteContext: Sendable {
     let writeMonitor: WriteMonitor
     /// Runs the timer for those checks, and tracks the slow nodes.
     let stragglers: StragglerMonitor
+    let budget: MemoryBudget
     let chunkClock = ChunkClock()
     let counters = ErasureCounters()
 
@@ -80,6 +81,8 @@ struct ChunkUpload {
 
     private(set) var chunk: ChunkID
     var nodes: [NodeID] { attempt.nodes }
+    /// Whether the current attempt has reached or lost its write quorum.
+    var isDecided: Bool { fanOut.isDecided }
     private var fanOut: ChunkFanOut { attempt.fanOut }
 
     init(

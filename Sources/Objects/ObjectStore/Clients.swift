@@ -106,6 +106,8 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
     /// Whether chunks of ``StripeLayout/smallChunkBytes`` are erasure-coded: since feature version
     /// 5.
     package var codesSmallChunks = false
+    /// Whether storage nodes know the hint to read ahead: since feature version 6.
+    package var readsAhead = false
     /// The undo history has chunks to give up, so full storage nodes will soon have space again.
     package var canEvictChunks = false
     /// By name, without the built-in user.
@@ -149,6 +151,10 @@ package protocol ChunkClient: Sendable {
         onDone: @escaping @Sendable (ChunkFetchReply) -> Void
     ) -> any ChunkFetch
 
+    /// Asks the node to load blocks of its copy or fragment from its disk, because fetches of them
+    /// will follow. It is only a hint, and has no response.
+    func readAhead(_ blocks: Range<Int>, of chunk: ChunkID, on node: NodeID)
+
     /// Deletes at most ``ObjectStoreLimits/discardedMax`` unreferenced chunks on these nodes. Best
     /// effort: the work runs in the background and is bounded.
     func discard(_ chunks: [ChunkID], on nodes: [NodeID])
@@ -163,6 +169,7 @@ package protocol ChunkClient: Sendable {
 
 extension ChunkClient {
     package var roundTripMilliseconds: [NodeID: Int] { [:] }
+    package func readAhead(_ blocks: Range<Int>, of chunk: ChunkID, on node: NodeID) {}
 }
 
 package struct ChunkWriteRequest: Sendable {

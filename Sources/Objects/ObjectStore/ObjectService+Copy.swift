@@ -41,7 +41,8 @@ extension CopyRequest {
 }
 
 extension ObjectService {
-    /// CopyObject. The bytes are decrypted, encrypted under a new data key and written again.
+    /// CopyObject. The bytes are decrypted, which verifies them, encrypted under a new data key and
+    /// written again. The copy takes over the source's MD5 and checksum where those are known.
     ///
     /// A client copies an object onto itself to change its metadata. Then the chunks are kept and
     /// only the head (the metadata record) is replaced, unless the copy needs a new version,
@@ -86,7 +87,7 @@ extension ObjectService {
         } else {
             try await importForWrite(request.destination.key, if: request.conditions, in: bucket)
         }
-        let (info, body) = try await openSource(
+        let (info, body, digests) = try await openSource(
             request.source, request.sourceConditions, range: nil,
             keys: RequestKeys(customer: request.sourceKey, kms: request.kmsKeys),
             request.authorizeSource)
@@ -113,7 +114,7 @@ extension ObjectService {
         do {
             var copy = try await self.put(
                 put, body: BodySource(body, request.checkAccess, pacedBy: caller.transfer),
-                hasMemory: true)
+                copying: digests)
             copy.sourceVersion = info.version
             return copy
         } catch ObjectStoreError.preconditionFailed where replacesSource {
@@ -255,7 +256,7 @@ extension ObjectService {
     func openSource(
         _ address: ObjectAddress, _ conditions: ReadConditions, range: ClosedRange<Int>?,
         keys: RequestKeys, _ authorize: ObjectAuthorizer?
-    ) async throws(ObjectStoreError) -> (ObjectInfo, ObjectBody) {
+    ) async throws(ObjectStoreError) -> (ObjectInfo, ObjectBody, KnownDigests) {
         try await withBucket(address.reference) { bucket throws(ObjectStoreError) in
             let found = try await findSource(address, bucket, withBody: true, authorize)
                 .unlocked(by: keys, at: address)
@@ -266,7 +267,9 @@ extension ObjectService {
                     "Range specified is not valid for source object of size: \(info.size)")
             }
             let bytes = range.map { $0.lowerBound..<$0.upperBound + 1 } ?? 0..<info.size
-            return (info, try await open(found, bucket, bytes, isCopied: true, key: address.key))
+            let body = try await open(found, bucket, bytes, isCopied: true, key: address.key)
+            let isKnown = found.remote == nil && bytes.count == info.size
+            return (info, body, isKnown ? KnownDigests(of: info) : KnownDigests())
         }
     }
 }

@@ -212,7 +212,8 @@ extension ObjectService {
         let widest = found.info.size < ErasureProfile.codedBytesMin ? nil : widestProfile
         // A step (one round of fetches) of an erasure-coded chunk costs K requests, so double its
         // length if memory allows.
-        let scale = widest != nil && budget.isPlentiful ? 2 : 1
+        let isPlentiful = budget.isPlentiful
+        let scale = widest != nil && isPlentiful ? 2 : 1
         let blocksMax =
             isScarce
             ? ObjectStoreLimits.fetchBlocksLowMemory : scale * ObjectStoreLimits.fetchBlocksMax
@@ -234,6 +235,9 @@ extension ObjectService {
         let cursor = try ReadCursor(found.body, size: found.info.size, range: range)
         var reading = readContext(bucket.id)
         reading.encryption = found.encryption
+        // The hints fill the storage nodes' page caches, so each of many downloads gets less.
+        if isScarce { reading.readAheadBytes = nil }
+        if !isScarce, isPlentiful { reading.readAheadBytes = ObjectStoreLimits.readAheadBytesMax }
         reading.relocate = { [self, id = bucket.id] failed, rest in
             // If the lookup fails, the reader reports why the chunk could not be read.
             try? await relocate(found, key: key, in: id, rest: rest, failed: failed)

@@ -89,12 +89,12 @@ extension ObjectService {
     package func putPart(
         _ request: PutPartRequest, body: sending some ByteSource
     ) async throws -> PartInfo {
-        try await putPart(request, body: body, hasMemory: false)
+        try await putPart(request, body: body, copying: nil)
     }
 
-    /// - Parameter hasMemory: Whether the caller has already reserved the memory for the write.
+    /// - Parameter known: Set for a copy, whose source has reserved the memory for the write.
     func putPart(
-        _ request: PutPartRequest, body: sending some ByteSource, hasMemory: Bool
+        _ request: PutPartRequest, body: sending some ByteSource, copying known: KnownDigests?
     ) async throws -> PartInfo {
         try Self.check(request.number)
         guard request.length ?? 0 <= Limits.partBytesMax else {
@@ -116,7 +116,7 @@ extension ObjectService {
             forBytes: request.length, key, part: (request.address.upload, request.number),
             in: bucket)
         let reservation =
-            try await hasMemory ? nil : reserveForWrite(of: request.length, in: bucket.id)
+            try await known != nil ? nil : reserveForWrite(of: request.length, in: bucket.id)
         defer { withExtendedLifetime(reservation) {} }
         let stored = try await writer.store(
             body, length: request.length,
@@ -125,7 +125,8 @@ extension ObjectService {
                 upload: request.address.upload, part: request.number, encryption: encryption),
             claims: BodyClaims(
                 contentMD5: request.contentMD5, checksum: actual ?? expected,
-                declared: request.declaredChecksum, needsDefaultCRC: expected == nil))
+                declared: request.declaredChecksum, needsDefaultCRC: expected == nil
+            ).knowing(known ?? KnownDigests()))
         var part = try await commitPart(
             stored, number: request.number, of: request.address, in: bucket, encryption)
         part.kms = KMSInfo(upload.head)
@@ -158,7 +159,7 @@ extension ObjectService {
     /// UploadPartCopy.
     package func copyPart(_ request: CopyPartRequest) async throws -> PartInfo {
         try Self.check(request.number)
-        let (source, body) = try await openSource(
+        let (source, body, digests) = try await openSource(
             request.source, request.sourceConditions,
             range: Mutation.isOnForTest(.partCopyTakesAll) ? nil : request.sourceRange,
             keys: RequestKeys(customer: request.sourceKey, kms: request.kmsKeys),
@@ -174,7 +175,7 @@ extension ObjectService {
         put.kmsKeys = request.kmsKeys
         var part = try await putPart(
             put, body: BodySource(body, request.checkAccess, pacedBy: caller.transfer),
-            hasMemory: true)
+            copying: digests)
         part.sourceVersion = source.version
         return part
     }

@@ -12,12 +12,12 @@ extension ObjectService {
     package func put(
         _ request: PutRequest, body: sending some ByteSource
     ) async throws -> ObjectInfo {
-        try await put(request, body: body, hasMemory: false)
+        try await put(request, body: body, copying: nil)
     }
 
-    /// - Parameter hasMemory: Whether the caller has already reserved the memory for the write.
+    /// - Parameter known: Set for a copy, whose source has reserved the memory for the write.
     func put(
-        _ request: PutRequest, body: sending some ByteSource, hasMemory: Bool
+        _ request: PutRequest, body: sending some ByteSource, copying known: KnownDigests?
     ) async throws -> ObjectInfo {
         guard request.length ?? 0 <= Limits.partBytesMax else {
             throw ObjectStoreError.entityTooLarge(bytesMax: Limits.partBytesMax)
@@ -36,7 +36,7 @@ extension ObjectService {
             $0 <= ObjectStoreLimits.chunkBytesMin / 2 ? 2 * $0 : nil
         }
         let reservation =
-            try await hasMemory
+            try await known != nil
             ? nil : reserveForWrite(of: request.length ?? buffered, in: bucket.id)
         defer { withExtendedLifetime(reservation) {} }
         let stored = try await writer.store(
@@ -46,7 +46,8 @@ extension ObjectService {
                 encryption: encryption),
             claims: BodyClaims(
                 contentMD5: request.contentMD5, checksum: request.checksum,
-                declared: request.declaredChecksum))
+                declared: request.declaredChecksum
+            ).knowing(known ?? KnownDigests()))
         var command = ProtoPutObject()
         command.bucket = bucket.id.rawValue
         command.key = request.address.key.data

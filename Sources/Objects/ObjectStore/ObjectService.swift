@@ -69,7 +69,8 @@ package final class ObjectService: Sendable {
         writer = BodyWriter(
             writing: ChunkWriteContext(
                 cluster: cluster, chunks: chunks, clocks: clocks, random: random,
-                avoided: avoided, writeMonitor: writeMonitor, stragglers: stragglers),
+                avoided: avoided, writeMonitor: writeMonitor, stragglers: stragglers,
+                budget: budget),
             keys: keys, load: load)
     }
 

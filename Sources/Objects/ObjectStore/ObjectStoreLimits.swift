@@ -12,6 +12,13 @@ package enum ObjectStoreLimits {
     package static var sendBlocksMax: Int { ProcessOverrides.limit(4, tight: 1) }
     /// How much of an erasure-coded chunk is encoded before its fragments are sent.
     static var stripeBatchBytes: Int { 3 * sendBlocksMax * Limits.encryptedBlockBytes }
+    /// The most chunks of one upload that are being sent or wait for their acknowledgements.
+    static let chunksInFlightMax = 6
+    /// How far beyond the current chunk the storage nodes read ahead of a download, at most, and as
+    /// a multiple of what the client has taken so far. A client that leaves early thus wastes
+    /// little.
+    static let readAheadBytesMax = 2 * Limits.chunkBytesMax
+    static let readAheadFactor = 4
     /// The send buffers that one upload keeps for reuse.
     package static var sendBuffersMax: Int { ProcessOverrides.limit(4, tight: 1) }
     /// The encrypted bytes of a chunk that are buffered for a retry in another partition. This

@@ -94,8 +94,9 @@ struct ReadCursor: Sendable {
         }
     }
 
-    /// - Parameter blocksMax: The most blocks in one step.
-    mutating func next(blocksMax: Int) throws(ObjectStoreError) -> Next {
+    /// - Parameter blocksMax: The most blocks in one step; `nil` for all that are wanted of a
+    ///   chunk.
+    mutating func next(blocksMax: Int?) throws(ObjectStoreError) -> Next {
         guard position < end else { return .end }
         while partIndex < loadedParts.count, position >= loadedParts[partIndex].range.upperBound {
             partIndex += 1
@@ -122,7 +123,7 @@ struct ReadCursor: Sendable {
     }
 
     private mutating func span(
-        _ chunked: ProtoChunkedBody, _ range: Range<Int>, blocksMax: Int
+        _ chunked: ProtoChunkedBody, _ range: Range<Int>, blocksMax: Int?
     ) throws(ObjectStoreError) -> BlockSpan {
         while chunk < chunked.chunks.count,
             chunkStart + Int(chunked.chunks[chunk].bytes) <= position
@@ -140,7 +141,8 @@ struct ReadCursor: Sendable {
         let wantedEnd = min(end - chunkStart, chunkBytes)
         let last = (wantedEnd - 1) / Limits.blockBytes
         let fetchable = ObjectStoreLimits.fetchBlocksMax * (id.profile?.dataCount ?? 1)
-        var blocks = first..<min(last + 1, first + blocksMax, first + fetchable)
+        var blocks =
+            first..<min(last + 1, first + (blocksMax.map { min($0, fetchable) } ?? last + 1))
         // In an erasure-coded chunk, end the step at a boundary between stripes (groups of K
         // blocks), so that a read that must reconstruct fetches no stripe twice.
         if let count = id.profile?.dataCount, blocks.upperBound <= last, blocks.count >= count {

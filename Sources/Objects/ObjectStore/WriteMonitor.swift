@@ -4,7 +4,7 @@ import Synchronization
 /// The registry of chunk writes in flight. `StragglerMonitor`'s timer checks their timeouts through
 /// it, so that no write needs its own timer.
 final class WriteMonitor: Sendable {
-    // At most two chunks per upload, so the memory budget bounds their number.
+    // Each has reserved memory, so the memory budget bounds their number.
     private let watched = Mutex<[ChunkID: ChunkFanOut]>([:])
     /// Committed chunks that still have a copy in flight.
     private let lingering = Mutex<[ChunkFanOut]>([])

@@ -38,6 +38,10 @@ struct MonitoredChunks: ChunkClient {
         }
     }
 
+    func readAhead(_ blocks: Range<Int>, of chunk: ChunkID, on node: NodeID) {
+        wrapped.readAhead(blocks, of: chunk, on: node)
+    }
+
     func discard(_ chunks: [ChunkID], on nodes: [NodeID]) { wrapped.discard(chunks, on: nodes) }
 
     func report(badCopyOf chunk: ChunkID, on node: NodeID, goodSources sources: [NodeID]) {

@@ -48,6 +48,8 @@ package protocol ChunkFile: AnyObject, Sendable {
     ///
     /// - Returns: A descriptor to send it from, valid as long as this file; `nil` on any failure.
     func load(_ range: Range<Int>) -> Int32?
+    /// Starts to read a range into the page cache, and does not wait for the disk.
+    func readAhead(_ range: Range<Int>)
     /// Everything written is on stable storage when this returns.
     func sync() throws(DiskError)
     /// Writes whole pages from page-aligned memory, with direct I/O if the file system supports it.
@@ -81,6 +83,8 @@ extension DiskError: CustomStringConvertible {
 
 extension ChunkFile {
     package func prefill(_ range: Range<Int>) throws(DiskError) {}
+
+    package func readAhead(_ range: Range<Int>) {}
 
     /// Only a file of the operating system has a descriptor.
     package func load(_ range: Range<Int>) -> Int32? { nil }

@@ -1,30 +1,44 @@
 import Core
 
-/// An open chunk whose header has been verified. It reads ranges of blocks and verifies each block
-/// against its CRC-32C. It stays usable until the chunk is deleted.
+/// An open chunk. It reads ranges of blocks and verifies each block against the CRC-32C in the
+/// chunk's header. It stays usable until the chunk is deleted.
 package struct ChunkReader: Sendable {
     let store: ChunkStore
-    let header: ExtentHeader
+    package let chunk: ChunkID
+    /// Verified; `nil` if it was not read.
+    let header: ExtentHeader?
     let location: ChunkLocation
     let file: any ChunkFile
-    /// Skips the CRC check. For a caller that verifies the blocks' authentication tags instead, and
-    /// reads a bad block again with checksums.
-    package var skipsChecksums = false
+    /// Whether the CRC check is skipped, for a caller that verifies the blocks' authentication tags
+    /// instead, and reads a bad block again with checksums.
+    package private(set) var skipsChecksums: Bool
 
-    package var chunk: ChunkID { header.chunk }
+    init(
+        store: ChunkStore, chunk: ChunkID, header: ExtentHeader?, location: ChunkLocation,
+        file: any ChunkFile
+    ) {
+        (self.store, self.chunk, self.header) = (store, chunk, header)
+        (self.location, self.file) = (location, file)
+        skipsChecksums = header == nil
+    }
+
+    package mutating func skipChecksums() { skipsChecksums = true }
+
     /// The encrypted size of the whole copy or fragment.
-    package var bytes: Int { header.payloadBytes }
-    /// The owner record: an encrypted description of the object that the chunk belongs to.
-    package var owner: [UInt8] { header.owner }
+    package var bytes: Int { location.payloadBytes }
+    /// The owner record: an encrypted description of the object that the chunk belongs to. Empty
+    /// without the header.
+    package var owner: [UInt8] { header?.owner ?? [] }
+    /// `nil` if the chunk is replicated, and without the header.
+    package var fragment: FragmentInfo? { header?.fragment }
     /// `nil` exactly if the chunk is replicated.
-    package var fragment: FragmentInfo? { header.fragment }
-    package var blockCount: Int { header.checksums.count }
+    package var slot: Int? { location.slot }
+    package var blockCount: Int { ExtentHeader.blockCount(payloadBytes: bytes) }
 
     /// The payload bytes that a range of blocks covers; the last block may be short.
     package func byteRange(of blocks: Range<Int>) -> Range<Int> {
         precondition(blocks.lowerBound >= 0 && blocks.upperBound <= blockCount)
-        let size = Limits.encryptedBlockBytes
-        return min(blocks.lowerBound * size, bytes)..<min(blocks.upperBound * size, bytes)
+        return location.byteRange(of: blocks)
     }
 
     /// Reads blocks and verifies each. Blocks the thread.
@@ -40,7 +54,9 @@ package struct ChunkReader: Sendable {
                 throw error
             }
             let moved: ChunkReader = try store.open(chunk)
-            guard moved.header.checksums == header.checksums else { throw error }
+            guard moved.bytes == bytes, moved.slot == slot,
+                header == nil || moved.header?.checksums == header?.checksums
+            else { throw error }
             try moved.readInPlace(blocks, into: buffer)
         }
     }
@@ -107,7 +123,7 @@ package struct ChunkReader: Sendable {
     }
 
     private func verify(_ blocks: Range<Int>, _ bytes: UnsafeRawBufferPointer) -> Bool {
-        if skipsChecksums { return true }
+        guard let header, !skipsChecksums else { return true }
         if Mutation.isOnForTest(.readUnverified) || Mutation.isOnForTest(.serveUnchecked) {
             return true
         }
@@ -126,10 +142,19 @@ package struct ChunkReader: Sendable {
 extension ChunkStore {
     /// Opens a chunk for reading. Blocks.
     ///
+    /// - Parameters:
+    ///   - blocks: Those that the caller is about to read. The disk then gets one request for them
+    ///     and the header, if they follow it.
+    ///   - readsHeader: `false` saves a seek, and gives a reader that skips the checksums.
     /// - Throws: ``ChunkStoreError/notFound(_:)``, ``ChunkStoreError/deleted(_:)``,
     ///   ``ChunkStoreError/corrupt(_:)`` if the header is corrupt.
-    package func open(_ chunk: ChunkID) throws(ChunkStoreError) -> ChunkReader {
-        if let location = cachedLocation(chunk), let reader = try? reader(chunk, at: location) {
+    package func open(
+        _ chunk: ChunkID, for blocks: Range<Int> = 0..<0, readsHeader: Bool = true
+    ) throws(ChunkStoreError) -> ChunkReader {
+        func reader(at location: ChunkLocation) throws(ChunkStoreError) -> ChunkReader {
+            try self.reader(chunk, at: location, for: blocks, readsHeader: readsHeader)
+        }
+        if let location = cachedLocation(chunk), let reader = try? reader(at: location) {
             return reader
         }
         switch try entry(of: chunk) {
@@ -137,7 +162,7 @@ extension ChunkStore {
         case .deleted: throw .deleted(chunk)
         case .stored(let location):
             do {
-                let reader = try reader(chunk, at: location)
+                let reader = try reader(at: location)
                 state.withLock { $0.cache.put(chunk, location) }
                 return reader
             } catch {
@@ -145,26 +170,28 @@ extension ChunkStore {
                 guard let moved = try entry(of: chunk)?.location, moved != location else {
                     throw error
                 }
-                return try reader(chunk, at: moved)
+                return try reader(at: moved)
             }
         }
     }
 
     /// Opens a chunk only if that needs no disk I/O, so it may be called on an event loop.
-    package func openCached(_ chunk: ChunkID) -> ChunkReader? {
+    package func openCached(_ chunk: ChunkID, readsHeader: Bool = true) -> ChunkReader? {
         guard let location = cachedLocation(chunk), let file = files.openFile(location.segment)
         else {
             return nil
         }
-        let header = withUnsafeTemporaryAllocation(
-            byteCount: location.headerBytes, alignment: 8
-        ) { raw -> ExtentHeader? in
-            guard file.readCached(into: raw, at: location.offset) else { return nil }
-            return try? ExtentHeader.decode(UnsafeRawBufferPointer(raw))
+        var header: ExtentHeader?
+        if readsHeader {
+            header = withUnsafeTemporaryAllocation(byteCount: location.headerBytes, alignment: 8) {
+                guard file.readCached(into: $0, at: location.offset) else { return nil }
+                return try? ExtentHeader.decode(UnsafeRawBufferPointer($0))
+            }
+            guard header?.matches(chunk, location) == true else { return nil }
         }
-        guard let header, header.matches(chunk, location) else { return nil }
         count { $0.chunksOpened += 1 }
-        return ChunkReader(store: self, header: header, location: location, file: file)
+        return ChunkReader(
+            store: self, chunk: chunk, header: header, location: location, file: file)
     }
 
     /// The chunk's location according to memory alone: the changes that the index does not have
@@ -177,22 +204,23 @@ extension ChunkStore {
     }
 
     private func reader(
-        _ chunk: ChunkID, at location: ChunkLocation
+        _ chunk: ChunkID, at location: ChunkLocation, for blocks: Range<Int>, readsHeader: Bool
     ) throws(ChunkStoreError) -> ChunkReader {
         let file: any ChunkFile
-        let bytes: [UInt8]
+        var header: ExtentHeader?
         do {
             file = try files.file(location.segment)
-            bytes = try file.read(location.offset..<location.offset + location.headerBytes)
+            file.readAhead(location.fileRange(of: blocks))
+            if readsHeader { header = try file.header(at: location) }
         } catch {
             throw readFailureError(chunk, at: location)
         }
-        let header = bytes.withUnsafeBytes { try? ExtentHeader.decode($0) }
-        guard let header, header.matches(chunk, location) else {
+        guard !readsHeader || header?.chunk == chunk else {
             throw corruptionError(chunk, at: location)
         }
         count { $0.chunksOpened += 1 }
-        return ChunkReader(store: self, header: header, location: location, file: file)
+        return ChunkReader(
+            store: self, chunk: chunk, header: header, location: location, file: file)
     }
 
     /// Chooses the error for unexpected bytes at `location`. The chunk may have been deleted or
@@ -241,6 +269,23 @@ extension ChunkStore {
     /// Chooses the error for a failed disk read, which is treated like corruption.
     func readFailureError(_ chunk: ChunkID, at location: ChunkLocation) -> ChunkStoreError {
         corruptionError(chunk, at: location)
+    }
+}
+
+extension ChunkLocation {
+    /// The payload bytes that the blocks cover, as far as the chunk has them.
+    func byteRange(of blocks: Range<Int>) -> Range<Int> {
+        let size = Limits.encryptedBlockBytes
+        return (blocks.lowerBound * size..<blocks.upperBound * size).clamped(to: 0..<payloadBytes)
+    }
+
+    /// The same bytes in the segment's file, and the header if they follow it.
+    func fileRange(of blocks: Range<Int>) -> Range<Int> {
+        let bytes = byteRange(of: blocks)
+        if bytes.isEmpty { return 0..<0 }
+        let start = offset + headerBytes
+        return (bytes.lowerBound == 0 ? offset : start + bytes.lowerBound)..<start
+            + bytes.upperBound
     }
 }
 

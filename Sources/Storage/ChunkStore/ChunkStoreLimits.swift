@@ -63,6 +63,9 @@ package enum ChunkStoreLimits {
         ProcessOverrides.limit(usualLocations, tight: 1)
     }
     private static let usualLocations: Int = ProcessMemory.cache(32_768, atLeast: 4_096)
+    /// An index of this size is read into the page cache before it is opened, which takes a hard
+    /// disk seconds, where a seek for each page that the start needs would take minutes.
+    static let largeIndexBytes = 16 << 20
     /// The most segment files that are kept open.
     static var openFilesMax: Int { ProcessOverrides.limit(512, tight: 1) }
     /// Free space reserved for the index and tombstones: a 50th of the capacity, within these

@@ -71,6 +71,13 @@ package struct FileDisk: ChunkDisk {
 
     package func lacksInodes() -> Bool { FileSystem.lacksInodes(at: directory) }
 
+    /// Reads a file into the page cache. It only saves time, so later reads report any error.
+    /// SQLite must not have the file open, because closing it would release SQLite's locks.
+    static func load(_ path: String, bytes: Int) {
+        let descriptor = openWaiting(path, O_RDONLY | O_CLOEXEC)
+        if descriptor >= 0 { _ = SystemChunkFile(descriptor, path: path).load(0..<bytes) }
+    }
+
     private func syncDirectory() throws(DiskError) {
         do {
             try DurableFile.syncDirectory(directory)
@@ -167,6 +174,18 @@ private final class SystemChunkFile: ChunkFile {
 
     func load(_ range: Range<Int>) -> Int32? {
         dst_load_pages(descriptor, Int64(range.lowerBound), range.count) ? descriptor : nil
+    }
+
+    func readAhead(_ range: Range<Int>) {
+        #if os(Linux)
+            // Linux cuts each call down to the device's read-ahead size, which is 128 KiB by
+            // default. The block layer joins the pieces again. A later read reports any error.
+            let step = 128 << 10
+            for start in stride(from: range.lowerBound, to: range.upperBound, by: step) {
+                let count = min(step, range.upperBound - start)
+                _ = posix_fadvise(descriptor, off_t(start), off_t(count), POSIX_FADV_WILLNEED)
+            }
+        #endif
     }
 
     func sync() throws(DiskError) {

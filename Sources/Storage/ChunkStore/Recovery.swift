@@ -183,7 +183,9 @@ struct Recovery {
         try DurableFile.rewriteAndSync(path + "-wal")
         try FileSync.removeDatabase(ChunkStore.conversionPath(ofIndex: path))
         let marker = markerPath(ofIndex: path)
-        let isMissing = try FileStatus(path: path)?.bytes ?? 0 == 0
+        let bytes = try FileStatus(path: path)?.bytes ?? 0
+        let isMissing = bytes == 0
+        if bytes >= ChunkStoreLimits.largeIndexBytes { FileDisk.load(path, bytes: bytes) }
         let indexDamage = IndexDamage(at: marker)
         var isLost = true
         if indexDamage != .certain, !isMissing, !SQLiteConnection.hasDamagedLog(at: path) {

@@ -109,7 +109,10 @@ extension ChunkStore {
                 guard try entry(of: header.chunk) == .stored(location) else {
                     return place + ChunkStoreLimits.alignment
                 }
-                try move(ChunkReader(store: self, header: header, location: location, file: file))
+                try move(
+                    ChunkReader(
+                        store: self, chunk: header.chunk, header: header, location: location,
+                        file: file))
                 return location.extent.range.upperBound
             }
             guard let next = try scan.nextDataPage(after: place) else { return nil }

@@ -26,6 +26,16 @@ enum ChunkSender {
         }
     }
 
+    /// Handles `chunk.readahead`. It is only a hint, so the reads that follow report any problem.
+    static func readAhead(_ message: ByteBuffer, store: ChunkStore) {
+        guard let request = message.decoded(as: ProtoReadChunkRequest.self),
+            let chunk = ChunkID(bytes: request.chunk)
+        else { return }
+        _ = store.onReadThread {
+            _ = try? store.open(chunk, for: request.blocks, readsHeader: false)
+        }
+    }
+
     /// Serves the read from the event loop, if the page cache allows. A large read is served there
     /// only without its CRC check, which the gateway must have waived (`verifiesTags`): it verifies
     /// the blocks' authentication tags when it decrypts them.
@@ -36,12 +46,14 @@ enum ChunkSender {
         _ call: ServerCall, _ request: ProtoReadChunkRequest, _ chunk: ChunkID,
         _ store: ChunkStore, mayBeLarge: Bool
     ) -> Bool {
-        guard var reader = store.openCached(chunk) else { return false }
+        guard var reader = store.openCached(chunk, readsHeader: request.needsHeader) else {
+            return false
+        }
         if refuseOtherSlot(call, request, reader) { return true }
         guard let blocks = blocks(of: request, in: reader) else { return false }
         guard blocks.count <= StorageNodeLimits.blocksOnLoopMax else {
             guard mayBeLarge, request.verifiesTags else { return false }
-            reader.skipsChecksums = true
+            reader.skipChecksums()
             ReadJob(call: call, store: store, reader: reader, blocks: blocks)
                 .resume(from: blocks.lowerBound)
             return true
@@ -59,16 +71,16 @@ enum ChunkSender {
         _ store: ChunkStore, _ sender: DirectSender?
     ) {
         do throws(ChunkStoreError) {
-            var reader = try store.open(chunk)
+            var reader = try store.open(
+                chunk, for: request.blocks, readsHeader: request.needsHeader)
             if refuseOtherSlot(call, request, reader) { return }
             guard let blocks = blocks(of: request, in: reader) else {
                 throw .invalid(chunk, "the chunk has \(reader.blockCount) blocks")
             }
-            reader.skipsChecksums =
+            let isUnchecked =
                 request.verifiesTags && blocks.count > StorageNodeLimits.blocksOnLoopMax
-            if reader.skipsChecksums, let sender,
-                let (file, descriptor, range) = reader.load(blocks)
-            {
+            if isUnchecked { reader.skipChecksums() }
+            if isUnchecked, let sender, let (file, descriptor, range) = reader.load(blocks) {
                 var head = head(reader, isWhole: false)
                 head.isDirect = true
                 call.reply(head)
@@ -88,13 +100,11 @@ enum ChunkSender {
     static func refuseOtherSlot(
         _ call: ServerCall, _ request: ProtoReadChunkRequest, _ reader: ChunkReader
     ) -> Bool {
-        guard request.hasSlot, let fragment = reader.fragment, fragment.slot != request.slot else {
-            return false
-        }
+        guard request.hasSlot, let slot = reader.slot, slot != request.slot else { return false }
         call.startReply(
             ProtoReadChunkReply.with {
                 $0.status = .otherSlot
-                $0.fragment = fragment.message
+                $0.fragment = reader.fragment?.message ?? .with { $0.slot = UInt32(slot) }
             })
         call.finish()
         return true
@@ -155,6 +165,15 @@ enum ChunkSender {
         }
         return output!
     }
+}
+
+extension ProtoReadChunkRequest {
+    /// As requested, and so not necessarily within the chunk. Empty for "all the rest".
+    fileprivate var blocks: Range<Int> { Int(firstBlock)..<Int(firstBlock) + Int(blockCount) }
+
+    /// The header of a chunk is far from its later blocks, and has only their checksums, which a
+    /// gateway that verifies the tags can do without.
+    fileprivate var needsHeader: Bool { firstBlock == 0 || !verifiesTags }
 }
 
 /// Sends the pieces of one read in order. It holds no buffer or thread while it waits for the

@@ -71,6 +71,7 @@ extension StorageNode {
                 direct: configuration.settings[.data.directReads]
                     ? dependencies.server.directSessions : nil
             ))
+        routes.onMessage(.chunkReadAhead) { ChunkSender.readAhead($1, store: store) }
         routes.on(.scrub) { [weak self] call in
             guard let self else { return call.fail(WireFailure(.unavailable)) }
             call.respond { try await self.handleScrub(try $0.decode()) }

@@ -310,6 +310,22 @@ import Testing
         await test.store.close()
     }
 
+    @Test func `a reader without the header finds the blocks, and admits that it checks nothing`()
+        async throws
+    {
+        let test = try TestStore()
+        let payload = (0..<Limits.encryptedBlockBytes + 9).map { UInt8(truncatingIfNeeded: $0) }
+        _ = try await test.store.write(chunk(1), owner: [1, 2, 3], payload: payload)
+        test.disk.flip(test.disk.segmentNames[0], at: ChunkStoreLimits.segmentHeaderBytes + 70)
+        let cold = try test.store.open(chunk(1), for: 1..<9, readsHeader: false)
+        for reader in [cold, try #require(test.store.openCached(chunk(1), readsHeader: false))] {
+            #expect(reader.skipsChecksums && reader.blockCount == 2)
+            #expect(try reader.read(1..<2) == payload.suffix(9))
+        }
+        #expect(throws: ChunkStoreError.corrupt(chunk(1))) { try test.store.open(chunk(1)) }
+        await test.store.close()
+    }
+
     @Test func `a damaged segment header loses no chunk`() async throws {
         var test = try TestStore()
         _ = try await test.store.write(chunk(1), owner: [], payload: [9])

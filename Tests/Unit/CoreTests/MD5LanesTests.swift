@@ -55,6 +55,18 @@ import Testing
         #expect(lanes.backlog == 0)
     }
 
+    @Test(.timeLimit(.minutes(1))) func `a helper hashes for a single stream`() async throws {
+        let lanes = MD5Lanes(helper: DiskThread(name: "md5", jobCountMax: 1))
+        let upload = Upload(lanes, number: 0, bytes: 15 * Self.segment + 5)
+        upload.feed(Self.segment)
+        #expect(lanes.backlog == 1)
+        upload.feed(3 * Self.segment)
+        while lanes.backlog > 0 { try await Task.sleep(for: .milliseconds(1)) }
+        upload.feed(10 * Self.segment)
+        #expect(Upload(lanes, number: 1, bytes: 9 * Self.segment).finishesCorrectly())
+        #expect(upload.finishesCorrectly())
+    }
+
     @Test func `four streams are hashed in one step`() {
         let lanes = MD5Lanes()
         let uploads = (0..<4).map { Upload(lanes, number: $0, bytes: Self.segment) }

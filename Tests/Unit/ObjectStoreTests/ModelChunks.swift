@@ -43,6 +43,9 @@ final class ModelChunks: ChunkClient {
         var drainedBytes = 0
         var fetchedBytes = 0
         var fetchesBegun = 0
+        var hints: [(chunk: ChunkID, blocks: Range<Int>, node: NodeID)] = []
+        /// While set, collects the acknowledgements instead of sending them.
+        var heldAcks: [@Sendable () -> Void]?
     }
 
     let state: Mutex<State>
@@ -93,6 +96,10 @@ final class ModelChunks: ChunkClient {
             onDone(self.reply(request, node))
         }
         return fetch
+    }
+
+    func readAhead(_ blocks: Range<Int>, of chunk: ChunkID, on node: NodeID) {
+        state.withLock { $0.hints.append((chunk, blocks, node)) }
     }
 
     private func reply(_ request: ChunkFetchRequest, _ node: NodeID) -> ChunkFetchReply {
@@ -273,7 +280,8 @@ final class ModelStream: ChunkWriteStream {
             model.nodes[node]?.slots[request.chunk] = request.fragment?.slot
             return true
         }
-        over(isStored ? .acked : .refused(.deleted))
+        let reply: @Sendable () -> Void = { self.over(isStored ? .acked : .refused(.deleted)) }
+        if model.state.withLock({ $0.heldAcks?.append(reply) }) == nil { reply() }
     }
 
     func onWritable(_ body: @escaping @Sendable () -> Void) {

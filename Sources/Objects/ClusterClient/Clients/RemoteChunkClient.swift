@@ -101,6 +101,14 @@ package final class RemoteChunkClient: ChunkClient {
         return fetch
     }
 
+    package func readAhead(_ blocks: Range<Int>, of chunk: ChunkID, on node: NodeID) {
+        var message = ProtoReadChunkRequest()
+        message.chunk = Data(chunk.bytes)
+        message.firstBlock = UInt32(blocks.lowerBound)
+        message.blockCount = UInt32(blocks.count)
+        pool.send(.chunkReadAhead, to: node, ByteBuffer(message: message))
+    }
+
     package func discard(_ chunks: [ChunkID], on nodes: [NodeID]) {
         var message = ProtoDeleteChunksRequest()
         message.chunks = chunks.map { Data($0.bytes) }

@@ -45,6 +45,14 @@ final class FragmentReader {
         return min(2 * max(stepBytes, stripeBytes), max(length, stripeBytes))
     }
 
+    func readAhead(_ blocks: Range<Int>) {
+        let plan = search.plan(
+            for: Array(blocks), in: reading.cluster.snapshot, avoiding: reading.avoidedNodes)
+        for fetch in plan?.fetches ?? [] where !fetch.stripes.isEmpty {
+            reading.chunks.readAhead(fetch.stripes, of: search.chunk, on: fetch.node)
+        }
+    }
+
     func start(_ assembler: SpanAssembler) -> Transfer {
         Transfer(reader: self, assembler: assembler, fetches: fetch(assembler, isSurveyed: false))
     }

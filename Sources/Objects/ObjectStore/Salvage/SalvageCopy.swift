@@ -36,7 +36,7 @@ struct SalvageCopy: Sendable {
         request.conditions = conditions
         request.checksum = .crc64nvme
         _ = try await copying {
-            try await objects.put(request, body: source(plan.pieces), hasMemory: true)
+            try await objects.put(request, body: source(plan.pieces), copying: KnownDigests())
         }
     }
 
@@ -65,7 +65,8 @@ struct SalvageCopy: Sendable {
                 if let ciphertext, let piece = pieces.first {
                     return try await ciphertext.putPart(piece, as: request.number, of: upload)
                 }
-                return try await objects.putPart(request, body: source(pieces), hasMemory: true)
+                return try await objects.putPart(
+                    request, body: source(pieces), copying: KnownDigests())
             }
             parts.append(CompleteUploadRequest.Part(number: part.number, etag: part.etag))
         }
