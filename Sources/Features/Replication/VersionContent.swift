@@ -19,7 +19,8 @@ struct VersionContent: Sendable {
 
     /// - Parameter etag: Of exactly these bytes. They are read unless it is sure to be their MD5.
     func md5(of range: Range<Int>, etag: String?) async throws -> [UInt8] {
-        if !stored.info.head.hasCustomerKey, stored.info.hasOwnDigests,
+        let head = stored.info.head
+        if !head.hasCustomerKey, !head.hasOrigin, !head.replication.isReplica,
             let digest = etag.flatMap({ Hex.decode($0) }), digest.count == 16
         {
             return digest
