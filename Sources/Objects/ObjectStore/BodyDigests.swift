@@ -13,11 +13,12 @@ struct KnownDigests: Sendable {
 
     /// - Parameter source: With its checksum in plaintext.
     init(of source: ObjectInfo) {
-        guard source.hasOwnDigests else { return }
-        if source.partCount == 0, !source.head.hasCustomerKey {
+        // An ETag of another store can look like an MD5, and a restore does not keep its origin.
+        guard source.head.isHashed else { return }
+        if !source.head.hasCustomerKey {
             md5 = Hex.decode(source.etag).flatMap { $0.count == 16 ? $0 : nil }
         }
-        if source.checksum?.isComposite == false { checksum = source.checksum }
+        checksum = source.checksum
     }
 }
 

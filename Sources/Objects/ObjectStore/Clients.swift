@@ -108,6 +108,8 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
     package var codesSmallChunks = false
     /// Whether storage nodes know the hint to read ahead: since feature version 6.
     package var readsAhead = false
+    /// Whether heads record that their digests were computed here: since feature version 6.
+    package var marksHashedHeads = false
     /// The undo history has chunks to give up, so full storage nodes will soon have space again.
     package var canEvictChunks = false
     /// By name, without the built-in user.

@@ -52,6 +52,7 @@ extension ObjectService {
         command.bucket = bucket.id.rawValue
         command.key = request.address.key.data
         command.head = encryption.encrypt(head(stored, request.attributes))
+        command.head.isHashed = cluster.snapshot.marksHashedHeads
         if let access = request.access { command.head.access = access }
         protect(&command.head, by: request.protection)
         if !request.tags.isEmpty { command.tags.tags = request.tags }

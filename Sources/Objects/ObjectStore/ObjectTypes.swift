@@ -135,11 +135,6 @@ package struct ObjectInfo: Hashable, Sendable {
     /// 0 unless uploaded in parts.
     package var partCount: Int { Int(head.partCount) }
     package var checksum: ObjectChecksum? { ObjectChecksum(head.checksum) }
-    /// Whether this cluster computed its ETag and checksum. An import or a replica has those of
-    /// another store, and so may a version that an undo has brought back.
-    package var hasOwnDigests: Bool {
-        !head.hasOrigin && !head.replication.isReplica && head.content == 0
-    }
     /// Whether it uses SSE-C. Its ``checksum`` is then valid only if the request had the key.
     package var hasCustomerKey: Bool { head.hasCustomerKey && !head.customerKey.hasKms }
     /// Set if it uses SSE-KMS. Its ``checksum`` is then valid only if the request had the key.

@@ -75,13 +75,15 @@ import Testing
 
     @Test func `a copy has the right digests, and fails if its source is corrupt`() async throws {
         let fixture = try await StoreFixture.coded()
+        #expect(try await !fixture.put("before the upgrade", [1]).head.isHashed)
+        fixture.cluster.update { $0.marksHashedHeads = true }
         let bytes = pattern(2 << 20)
         let source = try await fixture.put("k", bytes) { $0.checksum = .sha256 }
         var request = try CopyRequest(from: fixture.address("k"), to: fixture.address("c"))
         for algorithm in [nil, .crc32] as [ObjectChecksum.Algorithm?] {
             request.checksum = algorithm
             let copy = try await fixture.service.copy(request)
-            #expect(copy.etag == source.etag)
+            #expect(copy.etag == source.etag && source.head.isHashed && copy.head.isHashed)
             #expect(copy.checksum?.value == checksum(bytes, algorithm ?? .sha256))
         }
         for node in fixture.nodes { fixture.chunks.set(.corrupt, on: node) }
@@ -91,23 +93,19 @@ import Testing
 
     @Test func `only an ETag that this cluster computed as an MD5 is taken over`() {
         var head = ProtoObjectHead()
-        head.etag = String(repeating: "ab", count: 16)
+        (head.etag, head.isHashed) = (String(repeating: "ab", count: 16), true)
         head.checksum = ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4]).proto
         var digests = BodyDigests(
             BodyClaims(checksum: .crc32).knowing(KnownDigests(of: ObjectInfo(head))))
         digests.update(ByteBuffer(string: "not hashed"))
         let values = digests.finish()
         #expect(Hex.encode(values.md5) == head.etag && values.checksum?.value == [1, 2, 3, 4])
-        let changes: [(inout ProtoObjectHead) -> Void] = [
-            { $0.partCount = 1 }, { $0.customerKey = .init() }, { $0.origin.sequence = 1 },
-            { $0.replication.isReplica = true }, { $0.content = 1 },
-        ]
-        for change in changes {
-            var other = head
-            change(&other)
-            #expect(KnownDigests(of: ObjectInfo(other)).md5 == nil)
-        }
-        head.checksum.isComposite = true
-        #expect(KnownDigests(of: ObjectInfo(head)).checksum == nil)
+        var keyed = head
+        keyed.customerKey = .init()
+        #expect(KnownDigests(of: ObjectInfo(keyed)).md5 == nil)
+        // As after the restore of an object that was migrated.
+        head.isHashed = false
+        let unknown = KnownDigests(of: ObjectInfo(head))
+        #expect(unknown.md5 == nil && unknown.checksum == nil)
     }
 }

@@ -77,6 +77,7 @@ package final class ClusterSnapshotSource: CatalogueLoadClient {
         new.snapshot.hasVersions = cluster.featureVersion >= FeatureVersion.recovery
         new.snapshot.hasStorageClasses = cluster.featureVersion >= FeatureVersion.integrity
         new.snapshot.codesSmallChunks = cluster.featureVersion >= FeatureVersion.integrity
+        new.snapshot.marksHashedHeads = cluster.featureVersion >= FeatureVersion.upkeep
         new.snapshot.readsAhead = cluster.featureVersion >= FeatureVersion.upkeep
         new.snapshot.health = health(cluster)
         new.snapshot.users = cluster.users

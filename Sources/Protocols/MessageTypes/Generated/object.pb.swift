@@ -863,6 +863,12 @@ package nonisolated struct ProtoObjectHead: @unchecked Sendable {
     set {_uniqueStorage()._content = newValue}
   }
 
+  /// A PUT or a copy computed the ETag and the checksum from the bytes. Since feature version 6.
+  package var isHashed: Bool {
+    get {_storage._isHashed}
+    set {_uniqueStorage()._isHashed = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1943,7 +1949,7 @@ nonisolated extension ProtoReplicationState: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ObjectHead"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}headers\0\u{3}user_metadata\0\u{1}checksum\0\u{3}part_count\0\u{1}access\0\u{1}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{3}customer_key\0\u{3}null_sequence\0\u{1}kms\0\u{1}origin\0\u{1}replication\0\u{3}committed_us\0\u{1}content\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}headers\0\u{3}user_metadata\0\u{1}checksum\0\u{3}part_count\0\u{1}access\0\u{1}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{3}customer_key\0\u{3}null_sequence\0\u{1}kms\0\u{1}origin\0\u{1}replication\0\u{3}committed_us\0\u{1}content\0\u{3}is_hashed\0")
 
   fileprivate class _StorageClass {
     var _size: UInt64 = 0
@@ -1965,6 +1971,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _replication: ProtoReplicationState? = nil
     var _committedUs: Int64 = 0
     var _content: Int64 = 0
+    var _isHashed: Bool = false
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1994,6 +2001,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _replication = source._replication
       _committedUs = source._committedUs
       _content = source._content
+      _isHashed = source._isHashed
     }
   }
 
@@ -2031,6 +2039,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 17: try { try decoder.decodeSingularMessageField(value: &_storage._replication) }()
         case 18: try { try decoder.decodeSingularInt64Field(value: &_storage._committedUs) }()
         case 19: try { try decoder.decodeSingularInt64Field(value: &_storage._content) }()
+        case 20: try { try decoder.decodeSingularBoolField(value: &_storage._isHashed) }()
         default: break
         }
       }
@@ -2100,6 +2109,9 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
       if _storage._content != 0 {
         try visitor.visitSingularInt64Field(value: _storage._content, fieldNumber: 19)
       }
+      if _storage._isHashed != false {
+        try visitor.visitSingularBoolField(value: _storage._isHashed, fieldNumber: 20)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2128,6 +2140,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._replication != rhs_storage._replication {return false}
         if _storage._committedUs != rhs_storage._committedUs {return false}
         if _storage._content != rhs_storage._content {return false}
+        if _storage._isHashed != rhs_storage._isHashed {return false}
         return true
       }
       if !storagesAreEqual {return false}
