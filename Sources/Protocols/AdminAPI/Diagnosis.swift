@@ -55,6 +55,11 @@ struct Diagnosis {
     private var outages: [Problem] {
         absent.compactMap { node in
             guard let machine = machineOf[node.id] else { return nil }
+            if node.isStarting {
+                return Problem(
+                    text: "\(machine.name) is starting", remedy: Node.startingRemedy,
+                    node: machine.name)
+            }
             if !["up", "degraded"].contains(machine.state) {
                 let text: String = "\(machine.name) \(Self.predicate(of: machine.state))"
                 return Problem(text: text, remedy: remedy(for: machine), node: machine.name)

@@ -1,3 +1,5 @@
+import Core
+
 /// The verdict of `dstnode status`, as part of ``ClusterReport``.
 package struct HealthReport: Codable, Sendable, Equatable {
     package struct Problem: Codable, Sendable, Equatable {
@@ -73,8 +75,11 @@ package struct HealthReport: Codable, Sendable, Equatable {
                     continue
                 }
                 // Its last heartbeat is outdated, such as the notice of its termination.
-                if hasDeparted { continue }
+                if hasDeparted || problem == RepairDelay.startingProblem { continue }
                 if node.concernsAnotherDisk(problem) {
+                    if report.nodes.contains(where: { $0.isStarting(namedIn: problem) }) {
+                        continue
+                    }
                     let remedy =
                         "Mount or replace the disk: see \"Machines and disks\" in the manual."
                     problems.append(Problem(text: problem, remedy: remedy, node: node.machine))
@@ -90,6 +95,7 @@ package struct HealthReport: Codable, Sendable, Equatable {
     }
 
     private static func remedy(forAbsent node: ClusterReport.Node) -> String {
+        if node.isStarting { return ClusterReport.Node.startingRemedy }
         if node.state == "suspect" || node.state == "unknown" {
             return "It has sent no recent heartbeat. If this persists, check its process and its "
                 + "network."
@@ -110,5 +116,20 @@ package struct HealthReport: Codable, Sendable, Equatable {
             return start + "If its disk is lost, start a new coordinator with the same NODE_ID."
         default: return start + "If it will not return, remove it with `dstnode node remove`."
         }
+    }
+}
+
+extension ClusterReport.Node {
+    static let startingRemedy =
+        "Wait: \(RepairDelay.startingProblem). Its data is not rebuilt meanwhile, for up to an hour."
+
+    var isStarting: Bool {
+        state == "stopped" && membership != "lost" && problems.contains(RepairDelay.startingProblem)
+    }
+
+    /// A machine reports a disk as out of service if it starts much later than its others.
+    fileprivate func isStarting(namedIn problem: String) -> Bool {
+        guard isStarting, let machine, let disk else { return false }
+        return problem.hasPrefix(DiskName.problemPrefix(machine: machine, path: disk) + " ")
     }
 }

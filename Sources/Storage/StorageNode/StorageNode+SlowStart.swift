@@ -6,8 +6,6 @@ import Messages
 /// A full hard disk can take longer to open than `REPAIR_DELAY`. The node tells the cluster that it
 /// is starting, so that a reboot does not cause a rebuild.
 extension StorageNode {
-    static let startingText = "it is starting, and is still reading its disk"
-
     func announcingSlowStart(_ open: () async throws -> ChunkStore) async throws -> ChunkStore {
         guard dependencies.cluster != nil else { return try await open() }
         async let _: Void = announceStart()
@@ -29,7 +27,7 @@ extension StorageNode {
             node: .of(configuration, dependencies.disk), pool: dependencies.pool,
             follower: follower, logger: dependencies.logger
         ) { [diskMark] in
-            var report = Heartbeats.Report(problems: [Self.startingText])
+            var report = Heartbeats.Report(problems: [RepairDelay.startingProblem])
             report.diskMark = diskMark.value
             return report
         }

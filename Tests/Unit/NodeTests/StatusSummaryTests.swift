@@ -28,6 +28,21 @@ import Testing
         StatusSummary(of: report, columns: 1000).text
     }
 
+    @Test func `the remedy for a disk that is starting is to wait`() throws {
+        var report = cluster(of: 3)
+        report.partitions.underReplicated = 9
+        let index = try #require(report.nodes.firstIndex { $0.label == "n2-storage" })
+        report.nodes[index].state = "stopped"
+        report.nodes[index].problems = ["it is starting, and is still reading its disk"]
+        for other in index - 2...index { report.nodes[other].machine = "n2" }
+        report.nodes[index].disk = "/d1"
+        let name = DiskName.problemPrefix(machine: "n2", path: "/d1")
+        report.nodes[index - 2].problems = ["\(name) is out of service: it is still being opened"]
+        #expect(!text(report).contains("Mount"))
+        #expect(text(report).contains("n2 is starting") && text(report).contains("Wait: "))
+        #expect(!text(report).contains("restart it") && !text(report).contains("Start "))
+    }
+
     @Test func `a healthy cluster has a row for each machine`() {
         var report = cluster(of: 2)
         report.usage = .init(objects: 12, bytes: 3 << 20)
