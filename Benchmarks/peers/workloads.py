@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import count
 from xml.etree import ElementTree
 
@@ -132,7 +132,11 @@ class Workload:
 
     def measure(self, bucket: Bucket, seconds: float) -> Sample:
         """Keeps one request in flight on each connection, and waits for the last ones."""
-        limit = len(bucket.written[self.size]) if self.operation is Bucket.delete else float("inf")
+        limit = float("inf")
+        if self.operation is Bucket.delete:
+            # The round before may have deleted everything.
+            replace(self, operation=Bucket.put).measure(bucket, seconds)
+            limit = len(bucket.written[self.size])
         tickets = count()
         latencies: list[float] = []
 
@@ -172,6 +176,6 @@ WRITES = [
     Workload("PUT 4 MiB", Bucket.put, 4 * MIB, 4),
     Workload("multipart upload, 2 × 8 MiB", Bucket.multipart, 2 * PART_SIZE, 4),
     Workload("mixed, 16 KiB", Bucket.mixed, 16 * KIB, 16),
-    # Last, because it ends once it has deleted what the others wrote.
+    # Last, because it deletes what the others wrote.
     Workload("DELETE 16 KiB", Bucket.delete, 16 * KIB, 16),
 ]

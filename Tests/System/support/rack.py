@@ -77,6 +77,15 @@ class Rack(AllInOneCluster):
         done = self.dstnode(*command, seconds=self.timeout)
         assert done.returncode == 0, f"dstnode {' '.join(command)}: {done.stdout}{done.stderr}"
 
+    def change_setting(self, name: str, value: str) -> None:
+        """Retries, because all machines share the CPUs, and a busy leader can answer too late."""
+
+        def is_changed() -> bool:
+            self.run("settings", "set", name, value)
+            return True
+
+        self.wait(f"{name} is {value}", is_changed)
+
     def disks(self, status: Report | None = None) -> list[Report]:
         """The disks that are members: neither lost nor removed."""
         nodes = (status or self.status())["nodes"]
