@@ -56,6 +56,10 @@ package struct NodeBase: Sendable {
         try self.init(host, directory: directory, shared: shared)
     }
 
+    /// After an election, every disk connects to the new leader at once. A handshake that is given
+    /// up has cost its CPU time for nothing, so short timeouts could keep a busy leader overloaded.
+    private static let crowdedHandshakeTimeout: TimeAmount = .seconds(20)
+
     /// Reads files of the directory, and blocks.
     package init(_ host: NodeHost, directory: DataDirectory, shared: SharedProcess?) throws {
         self.host = host
@@ -79,9 +83,15 @@ package struct NodeBase: Sendable {
         dialling.localNodes = shared?.localNodes
         if configuration.role == .storage {
             dialling.settings.idleTimeout = StorageNodeLimits.idleConnectionTimeout
+            if shared?.hasManyDisks == true {
+                dialling.settings.handshakeTimeout = Self.crowdedHandshakeTimeout
+            }
         }
         pool = WirePool(dialling)
-        server = WireServer(certificates: certificates, logger: logger, cluster: cluster)
+        var serving = WireSettings()
+        serving.handshakeTimeout = Self.crowdedHandshakeTimeout
+        server = WireServer(
+            certificates: certificates, logger: logger, settings: serving, cluster: cluster)
         certificateController =
             configuration.clusterSecrets.isEmpty
             ? CertificateController(
