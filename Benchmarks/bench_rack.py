@@ -163,8 +163,7 @@ def rolling_restart(rack: Rack) -> Rows:
     rack.wait_stable("a healthy cluster", rack.is_balanced)
     changed = sum(disks.get(disk["id"]) != disk["partitions"] for disk in rack.disks())
     yield "rolling restart: disks that gained or lost partitions", str(changed)
-    for error in errors[:3]:
-        print(f"a failed request: {error}", file=sys.stderr)
+    assert not errors, f"{len(errors)} requests failed, such as {errors[:3]}"
     assert not changed, "a rolling restart moved partitions"
 
 
