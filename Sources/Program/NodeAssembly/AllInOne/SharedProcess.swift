@@ -45,7 +45,6 @@ package final class SharedProcess: Sendable {
     let directories: [NodeRole: DataDirectory]
     /// For the gateway to take over.
     let volume: TakeoverVolume?
-    let hasManyDisks: Bool
     private let discovery: NodeHost
     private let advertised: String
     private let roles: [NodeID: NodeRole]
@@ -56,7 +55,6 @@ package final class SharedProcess: Sendable {
         discovery: NodeHost, volume: TakeoverVolume?
     ) {
         self.volume = volume
-        hasManyDisks = configuration.disks.paths.count >= 8
         self.discovery = discovery
         self.directories = directories
         advertised = configuration.advertiseAddress.description

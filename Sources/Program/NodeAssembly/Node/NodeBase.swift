@@ -83,7 +83,7 @@ package struct NodeBase: Sendable {
         dialling.localNodes = shared?.localNodes
         if configuration.role == .storage {
             dialling.settings.idleTimeout = StorageNodeLimits.idleConnectionTimeout
-            if shared?.hasManyDisks == true {
+            if configuration.disks.paths.count >= 8 {
                 dialling.settings.handshakeTimeout = Self.crowdedHandshakeTimeout
             }
         }
