@@ -381,6 +381,13 @@ class Version4Tests:
         source.allow(versions)
         wait_until(f"{versions} versions are copied", is_copied, pause=0.3)
 
+    @contextmanager
+    def migration_paused(self):
+        """A running migration would count the stalled versions as failures after about 100 seconds."""
+        self.admin("migrate", "pause")
+        yield
+        self.admin("migrate", "resume")
+
     def finish_migration(self, source):
         self.migrate_up_to(source, source.VERSIONS)
         self.assertEqual(source.requested, set(source.numbers[self.manifest["migration"]["copied"] :]))
@@ -409,17 +416,19 @@ class Version4Tests:
         """data, fragments and IAM work, and events and the migration continue, before and after finalization"""
         source = self.start_source()
         self.start_healthy()
-        self.check_features()
-        self.stored().deliver_events("early")
         self.migrate_up_to(source, 2 * self.manifest["migration"]["copied"])
-        self.check_degraded_reads()
-        self.start_healthy()
+        with self.migration_paused():
+            self.check_features()
+            self.stored().deliver_events("early")
+            self.check_degraded_reads()
+            self.start_healthy()
         self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
         self.finalize()
         self.assertGreater(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
-        self.check_features()
-        self.stored().deliver_events("late")
-        self.stored().replicate(needs_review=self.feature_version < 5)
+        with self.migration_paused():
+            self.check_features()
+            self.stored().deliver_events("late")
+            self.stored().replicate(needs_review=self.feature_version < 5)
         self.finish_migration(source)
         self.assertEqual([one["id"] for one in self.admin("backup", "list")["backups"]], [self.manifest["backup"]])
         self.check_degraded_reads()
