@@ -54,8 +54,9 @@ core_tier() {
     together unit_tests 'scenarios core quick; fuzz_tests; consensus_seeds'
 
     together socket_tests 'suite proof core; suite templates core; suite packaging core; suite console core'
-    together "JOBS=$((JOBS - 1)) suite integration core" \
-        "JOBS=1 suite cloud core; suite monitoring core; $upgrade"
+    JOBS=$((JOBS - 1)) suite integration core
+    # Their clients run until the test ends. Beside more clusters they run longer, and take more CPU time in all.
+    together 'JOBS=1 suite cloud core; suite monitoring core' "$upgrade"
     together 'suite compose core' 'suite helm core'
     check_evidence
 }
