@@ -6,7 +6,7 @@ export MUTATION_BUILD=$ROOT/.build/mutations/release
 
 release_build() {
     local cache=()
-    [ "${CI:-}" != true ] || cache=(with_cached_dependencies)
+    [ "${CI:-}" != true ] || cache=(from_cached_build with_cached_dependencies)
     step build-release "${cache[@]}" compile --product dstnode
 }
 
@@ -17,8 +17,10 @@ compile_tests() {
     local before
     before=$(product_objects)
     compile --product dstoragePackageTests || return
-    [ "${CI:-}" != true ] || diff <(echo "$before") <(product_objects) ||
+    [ "${CI:-}" = true ] || return 0
+    diff <(echo "$before") <(product_objects) ||
         { echo "error: the test build compiled modules of the binary again" && return 1; }
+    store_build
 }
 
 product_objects() { xargs stat -c '%y %n' <.build/release/dstnode.product/Objects.LinkFileList; }

@@ -1,5 +1,5 @@
-# Build results that outlive a checkout: earlier releases, and in CI the compiled dependencies. The cache
-# holds one entry of each name, and may be deleted between runs.
+# Build results that outlive a checkout: earlier releases, and in CI the compiled dependencies and the last
+# whole build. The cache holds one entry of each name, and may be deleted between runs.
 # shellcheck shell=bash
 
 CACHE=${XDG_CACHE_HOME:-${HOME:-$ROOT/.build}/.cache}/dstorage
@@ -72,4 +72,37 @@ with_cached_dependencies() {
         flock "${entry%/*}.lock" rm -rf "$entry" || return
     fi
     cache_store "$entry" copy_dependencies
+}
+
+# Everything that the compilers read, and the scripts that run them.
+BUILD_INPUTS=(Package.swift Sources Tests/Fuzz Tests/Unit scripts/lib.sh scripts/testing/builds.sh)
+
+# Prints the entry of the whole build, whose key covers the name and the content of each input.
+build_entry() {
+    { echo "$ROOT" && cd "$ROOT" && find -L "${BUILD_INPUTS[@]}" -type f -print0 | LC_ALL=C sort -z |
+        xargs -0 sha256sum; } | cache_entry build
+}
+
+# copy_build DIRECTORY: with empty files that keep the inputs' modification times, which SwiftPM compares.
+copy_build() {
+    copy_release_build "$1/build" && mkdir "$1/times" &&
+        (cd "$ROOT" && cp -a --attributes-only --parents "${BUILD_INPUTS[@]}" "$1/times")
+}
+
+# from_cached_build COMMAND...: in a fresh clone, first restores the build of identical inputs, if there is one.
+from_cached_build() {
+    local entry
+    entry=$(build_entry) || return
+    if [ -d "$entry" ] && [ ! -e "$ROOT/.build/checkouts" ]; then
+        echo "using the build in $entry"
+        flock "${entry%/*}.lock" cp -a --reflink=auto "$entry/build/." "$ROOT/.build" || return
+        cp -R --attributes-only --preserve=timestamps "$entry/times/." "$ROOT" || return
+    fi
+    "$@"
+}
+
+# After the tests are built.
+store_build() {
+    local entry
+    entry=$(build_entry) && cache_store "$entry" copy_build
 }
