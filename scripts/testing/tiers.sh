@@ -55,7 +55,7 @@ core_tier() {
 
     together socket_tests 'suite proof core; suite templates core; suite packaging core; suite console core'
     JOBS=$((JOBS - 1)) suite integration core
-    # Their clients run until the test ends. Beside more clusters they run longer, and take more CPU time in all.
+    # Beside the integration suite, these would exceed their time limits on a slow machine.
     together 'JOBS=1 suite cloud core; suite monitoring core' "$upgrade"
     together 'suite compose core' 'suite helm core'
     check_evidence
