@@ -1,7 +1,7 @@
 /// Feature versions: what all nodes of a cluster must support before any of them uses it.
 package enum FeatureVersion {
-    /// The newest that this binary supports: that of release 0.5.0.
-    package static let current = 6
+    /// The newest that this binary supports: that of release 0.6.0.
+    package static let current = 7
     /// The version of release 0.1.0, in which only coordinators report their version.
     package static let firstRelease = 2
     /// Release 0.2.0: the hold, timelines and backups.

@@ -2,7 +2,7 @@ import Synchronization
 
 /// The release and the commit that this binary reports.
 package enum BuildInfo {
-    package static let version = "0.5.0"
+    package static let version = "0.6.0"
 
     private static let storedCommit: Mutex<String> = Mutex("unknown")
 
