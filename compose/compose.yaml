@@ -3,7 +3,7 @@
 #   compose/up        makes what is missing (image, secrets), starts it, proves that it works
 #   compose/down      removes it; with --volumes its data too
 #
-# or by hand, with `docker compose` 2 or docker-compose 1.29, after compose/init:
+# or by hand, with `docker compose` 2 or later, after compose/init:
 #
 #   docker compose -f compose/compose.yaml up -d
 #

@@ -14,6 +14,8 @@ OVERLAYS='single faults load-balancer https vault monitoring no-grafana'
 ERASURE_PROFILES='2+1 2+2 3+1 3+2 4+2 4+4 6+2 6+3 8+3 8+4 10+4 12+4'
 # Written by compose/up for Prometheus: the nodes to scrape, and their METRICS_TOKEN.
 TARGETS=$SECRETS/targets-$PROJECT
+INSTALL_COMPOSE="install the docker compose plugin (the package docker-compose-v2 on Ubuntu, or \
+docker-compose-plugin from Docker's repository: https://docs.docker.com/compose/install/linux/)"
 STARTED=$SECONDS
 
 say() { printf '\033[1m== [%3ds] %s\033[0m\n' $((SECONDS - STARTED)) "$*"; }
@@ -36,10 +38,21 @@ find_compose() {
     elif command -v docker-compose >/dev/null; then
         COMPOSE=(docker-compose)
     else
-        die "no compose: install the docker compose plugin, or docker-compose 1.29 or later"
+        die "no compose: $INSTALL_COMPOSE"
     fi
     adapt_to_engine
     COMPOSE+=(--project-name "$PROJECT" --project-directory "$HERE")
+}
+
+# For commands that may recreate a container. Compose 1 stops it first, and then fails on the image's field
+# ContainerConfig, which Docker 26 removed.
+refuse_outdated_compose() {
+    local version='"ServerVersion":"v?([0-9]+)'
+    [ "${COMPOSE[0]}" = docker-compose ] && ! is_podman || return 0
+    case $(docker-compose version --short 2>/dev/null) in 1.* | '') ;; *) return 0 ;; esac
+    [[ $ENGINE =~ $version ]] && [ "${BASH_REMATCH[1]}" -lt 26 ] ||
+        die "docker-compose 1 cannot recreate containers on Docker 26 or later, and would leave the nodes stopped: \
+$INSTALL_COMPOSE"
 }
 
 # set_default NAME VALUE: for compose, unless the environment or .env sets it. Exporting overrides .env.

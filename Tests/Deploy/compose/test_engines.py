@@ -28,6 +28,9 @@ port*) echo 127.0.0.1:9000 ;;
 'exec 0123abcd cat '*) echo "content of $4" ;;
 esac
 """
+COMPOSE_COMMAND = """#!/bin/sh
+case $1 in version) echo "$VERSION" ;; *) echo "$@" >>"$HOME/calls" ;; esac
+"""
 
 
 def podman(*controllers, remote=True, selinux=False):
@@ -111,6 +114,27 @@ class Scripts(unittest.TestCase):
             ({"info": podman(remote=False)}, "/no/podman.sock is missing"),
         ):
             self.assertIn(message, self.script("up", check=False, **options))
+
+    def test_compose_1_is_refused_where_it_would_stop_the_nodes(self):
+        self.install("docker", STAND_IN.replace('echo "${VERSION-}"', "exit 1"))
+        self.install("docker-compose", COMPOSE_COMMAND)
+        calls = self.home / "calls"
+        for engine in ({"ServerVersion": "26.0.0"}, {"ServerVersion": "29.1.3"}, {}):
+            for command in (["up"], ["ctl", "up", "-d"], ["ctl", "--profile", "more", "up"]):
+                message = self.script(*command, info=DOCKER | engine, check=False, VERSION="1.29.2")
+                self.assertIn("install the docker compose plugin", message)
+                self.assertFalse(calls.exists())
+        current = DOCKER | {"ServerVersion": "29.1.3"}
+        for command, info, version in (
+            (["ctl", "up"], DOCKER | {"ServerVersion": "20.10.24+dfsg1"}, "1.29.2"),
+            (["ctl", "up"], podman(), "1.29.2"),
+            (["ctl", "up"], current, "2.26.1"),
+            (["ctl", "exec", "gateway-1", "dstnode", "bucket", "create"], current, "1.29.2"),
+            (["down"], current, "1.29.2"),
+        ):
+            self.script(*command, info=info, VERSION=version)
+            self.assertIn(command[-1], calls.read_text().split())
+            calls.unlink()
 
     def test_up_waits_for_the_load_balancer(self):
         """its address is the endpoint that the script prints"""
