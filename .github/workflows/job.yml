@@ -43,7 +43,7 @@ jobs:
           setsid dockerd --host "$DOCKER_HOST" >/var/log/dockerd.log 2>&1 </dev/null &
           timeout 60 bash -c 'until docker info >/dev/null 2>&1; do sleep 1; done'
           git config --system --add safe.directory '*'
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
 
@@ -61,7 +61,7 @@ jobs:
           key: ${{ inputs.cache }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: ${{ inputs.cache }}-
       - if: inputs.build == 'reuse'
-        uses: actions/download-artifact@v5
+        uses: actions/download-artifact@v7
         with:
           name: build
           path: /tmp/build
@@ -88,7 +88,7 @@ jobs:
           mkdir /tmp/build
           tar --create --zstd --absolute-names --format posix --file /tmp/build/build.tar.zst "$PWD"
       - if: inputs.build == 'publish'
-        uses: actions/upload-artifact@v5
+        uses: actions/upload-artifact@v6
         with:
           name: build
           path: /tmp/build
@@ -96,7 +96,7 @@ jobs:
           compression-level: 0
           retention-days: 3
       - if: failure()
-        uses: actions/upload-artifact@v5
+        uses: actions/upload-artifact@v6
         with:
           name: test-logs-${{ job.container.id }}
           path: |

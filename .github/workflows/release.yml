@@ -44,7 +44,7 @@ jobs:
             --env "MINIO_ROOT_PASSWORD=$(openssl rand -hex 16)" "dstorage-minio:${GITHUB_REF_NAME#v}" server /data
           docker exec minio sh -c 'mc ready local && dstnode prove'
           docker rm --force --volumes minio
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.architecture }}
           path: ${{ runner.temp }}/release
@@ -58,7 +58,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v7
       - name: Merge and verify the checksums
         run: |
           mkdir release

@@ -28,7 +28,7 @@ jobs:
           - scripts/test image
           - scripts/test --sanitize
           - scripts/fuzz --seconds 120
-          - scripts/up --debug --detach; scripts/down; swift build; swift test
+          - scripts/up --debug --detach; scripts/down; swift build --build-system native; swift test --build-system native
     uses: ./.github/workflows/job.yml
     with:
       command: ${{ matrix.command }}
