@@ -15,8 +15,9 @@ export DST_COMMIT
 # Debug information is most of the binary's size and much of the build time; backtraces still name
 # functions without it. DST_DEBUG_INFO=dwarf includes it, and rebuilds everything.
 # The compiler is faster with its heap in transparent huge pages.
+# The scripts rely on the native build system's files, such as its single test runner.
 BUILD=(env SWIFT_DETERMINISTIC_HASHING=1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1
-    swift build -debug-info-format "${DST_DEBUG_INFO:-none}")
+    swift build --build-system native -debug-info-format "${DST_DEBUG_INFO:-none}")
 PREFIX_HEADER=$ROOT/.build/precompiled/prefix.h
 # Needs precompile_headers.
 OPTIMIZED=("${BUILD[@]}" -c release -Xcxx -include -Xcxx "$PREFIX_HEADER")
@@ -150,9 +151,29 @@ install_helm() {
 
 BUILD_LIBRARIES=(libisal-dev librdkafka-dev libsqlite3-dev libssl-dev libxxhash-dev zlib1g-dev)
 
+# Accepts the version in .swift-version, and its patch releases.
+require_toolchain() {
+    local wanted output found='there is no swift on the PATH'
+    wanted=$(tr -d '[:space:]' <"$ROOT/.swift-version")
+    if command -v swift >/dev/null; then
+        # swiftly selects the toolchain by the working directory.
+        if ! output=$(cd "$ROOT" && swift --version 2>&1); then
+            found="'swift --version' failed: $output"
+        elif [[ $output =~ Swift\ version\ ([^[:space:]]+) ]]; then
+            case ${BASH_REMATCH[1]} in "${wanted%.*}" | "${wanted%.*}".*) return 0 ;; esac
+            found="$(command -v swift) is Swift ${BASH_REMATCH[1]}"
+        else
+            found="$(command -v swift) is not the Swift compiler"
+        fi
+    fi
+    die "the build needs Swift $wanted, but $found
+On Debian 12, Ubuntu 22.04 or Ubuntu 24.04, install swiftly (https://www.swift.org/install/linux/swiftly/), and run:
+    swiftly install $wanted
+On other systems, use Docker: compose/up builds and runs a cluster, and docker/build builds the image."
+}
+
 install_build_packages() {
-    command -v swift >/dev/null ||
-        die "no swift on the PATH: install the Swift 6.3 toolchain (https://swift.org/install)"
+    require_toolchain
     install_packages ca-certificates git libargon2-1 pkg-config "${BUILD_LIBRARIES[@]}"
 }
 
@@ -197,7 +218,7 @@ install_clients() {
 precompile_headers() {
     local info clang
     mkdir -p "${PREFIX_HEADER%/*}"
-    info=$(swift -print-target-info)
+    info=$(cd "$ROOT" && swift -print-target-info)
     clang=("$(sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p' <<<"$info")/bin/clang"
         -target "$(sed -n 's|.*"triple": "\(.*\)".*|\1|p' <<<"$info")" -O2 -fblocks -fPIC -std=c++17)
     if [[ $info != *'Swift version 6.3'*-linux-gnu* || -n ${CC:-} || ! -x ${clang[0]} ]]; then

@@ -79,7 +79,7 @@ demangled() { "$@" 2>&1 | swift demangle --simplified; }
 # sanitize thread|address: the unit tests, in an instrumented build of their own.
 sanitize() {
     local build=.build/$1 STEP_PREFIX=$1- wrappers symbol skipped=()
-    local flags=(--sanitize "$1" --scratch-path "$build")
+    local flags=(--build-system native --sanitize "$1" --scratch-path "$build")
     mkdir -p "$build"
     if [ "$1" = thread ]; then
         # Named for its content: a build relinks when its command changes, not when this file does.

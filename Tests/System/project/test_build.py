@@ -49,6 +49,34 @@ class Build(unittest.TestCase):
         source.write_text("static_assert(UPGRADED == 10);\n")
         self.shell(COMPILE, **include)
 
+    def test_another_toolchain_is_refused_before_anything_is_installed_or_built(self):
+        wanted = Path(shutil.copy(ROOT / ".swift-version", self.scratch)).read_text().strip()
+        series = wanted.rpartition(".")[0]
+        swift = self.scratch / "swift"
+        swift.write_text('#!/bin/sh\n[ "$1" = --version ] && echo "$OUTPUT" && exit "${CODE:-0}"\ntouch built\n')
+        swift.chmod(0o755)
+        path = f"{self.scratch}:{os.environ['PATH']}"
+        for output, code, cause in (
+            ("Swift version 6.4.4 (swift-6.4.4-RELEASE)", "0", "is Swift 6.4.4"),
+            (f"Swift version {series}0.1", "0", f"is Swift {series}0.1"),
+            ("python-swiftclient 4.1.0", "0", "is not the Swift compiler"),
+            ("the selected toolchain is not installed", "1", "failed: the selected toolchain"),
+        ):
+            for command in ("scripts/up", "scripts/test"):
+                message = self.shell(command, code=1, PATH=path, OUTPUT=output, CODE=code)
+                self.assertIn(cause, message)
+                self.assertIn(f"swiftly install {wanted}", message)
+                self.assertNotIn("installing", message)
+        self.assertFalse((self.scratch / "built").exists())
+        for version in (wanted, series, f"{series}.9"):
+            self.shell("require_toolchain", PATH=path, OUTPUT=f"Swift version {version} (swift-RELEASE)")
+
+    def test_the_readme_the_image_and_the_workflow_name_the_pinned_toolchain(self):
+        wanted = (ROOT / ".swift-version").read_text().strip()
+        self.assertIn(f"swiftly install {wanted}", (ROOT / "README.md").read_text())
+        for name in ("docker/Dockerfile", ".github/workflows/job.yml"):
+            self.assertIn(f"swift:{wanted.rpartition('.')[0]}-", (ROOT / name).read_text())
+
     def test_a_warning_fails_and_its_file_is_compiled_again(self):
         source = self.scratch / "Sources/A.swift"
         source.parent.mkdir()
