@@ -22,7 +22,6 @@ jobs:
         command:
           - scripts/test mutations
           - scripts/test proof --full
-          - scripts/test upgrade --all
           - DST_APPLY_TESTS=1 scripts/test templates Provider
           - scripts/test vms
           - scripts/test image

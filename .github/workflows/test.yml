@@ -34,12 +34,12 @@ jobs:
         suite:
           - unit
           - simulations
-          - integration Tests/System/s3/
-          - integration Tests/System/identity/
-          - integration Tests/System/cluster/
-          - integration Tests/System/faults/
-          - integration Tests/System/features/
-          - integration Tests/System/project/
+          - s3
+          - identity
+          - cluster
+          - faults
+          - features
+          - project
           - upgrade
           - proof
           - cloud

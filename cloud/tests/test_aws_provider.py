@@ -1,11 +1,8 @@
 """cloud/common and cloud/aws with the real AWS provider. test_up_aws.py applies the module."""
 
-import pytest
-
 from provider_case import ProviderCase
 
 
-@pytest.mark.ci
 class AwsProviderTests(ProviderCase):
     def setUp(self) -> None:
         self.module = self.copy_cloud("aws")

@@ -3,8 +3,6 @@
 import base64
 import re
 
-import pytest
-
 import fake_control_planes
 from provider_case import ProviderCase, applies
 
@@ -37,7 +35,6 @@ class AzureProviderTests(ProviderCase):
     def setUp(self):
         self.module = self.copy_cloud("azure")
 
-    @pytest.mark.ci
     def test_the_module_and_its_examples_are_valid(self):
         self.check_module_and_examples(self.module)
 

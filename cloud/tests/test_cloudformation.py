@@ -55,7 +55,7 @@ class StackTests(unittest.TestCase):
         cls.addClassCleanup(cls.server.stop)
         cls.stack = Stack(cls.server, LogUrl=LOG_URL, ScraperCidr="10.1.0.0/24", ErasureCoding="3+2")
 
-    @pytest.mark.core("templates")
+    @pytest.mark.early
     def test_is_created_with_the_instances_of_each_role(self):
         self.assertEqual(self.stack.status(), "CREATE_COMPLETE")
         counts = {role: len(self.stack.instances(role)) for role in COUNTS}

@@ -2,8 +2,6 @@
 
 import re
 
-import pytest
-
 import fake_control_planes
 from provider_case import ProviderCase, applies
 
@@ -44,7 +42,6 @@ class GcpProviderTests(ProviderCase):
         for path in [*self.module.rglob("*.tf"), *self.module.rglob("*.hcl")]:
             path.write_text(BETA_ONLY.sub("", path.read_text()))
 
-    @pytest.mark.ci
     def test_the_module_and_its_examples_are_valid(self):
         self.check_module_and_examples(self.module)
 

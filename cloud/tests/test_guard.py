@@ -63,7 +63,7 @@ class GuardTests(unittest.TestCase):
         self.assertIn(words, done.stderr)
         self.assertEqual(self.state(), before)
 
-    @pytest.mark.core("uninstall")
+    @pytest.mark.core("destroy")
     def test_destroy_needs_an_apply_that_allows_it(self):
         self.refused("Refusing to delete", "destroy", "-auto-approve")
         self.refused("Refusing to delete", "destroy", "-auto-approve", "-var=protect=false")

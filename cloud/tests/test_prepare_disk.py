@@ -63,7 +63,7 @@ class PrepareDiskTests(unittest.TestCase):
         self.assertEqual(Path(device).read_bytes()[: 4 << 20], before)
         self.assertFalse(os.path.ismount(self.mount_point))
 
-    @pytest.mark.core("format")
+    @pytest.mark.early
     def test_a_new_disk_and_every_boot_after(self):
         device = self.disk()
         done = self.prepare("/dev/not-this-one", device)

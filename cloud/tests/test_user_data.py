@@ -38,7 +38,7 @@ def rendered(cloud, role, **more):
 
 
 class UserDataTests(unittest.TestCase):
-    @pytest.mark.core("templates")
+    @pytest.mark.early
     def test_every_role_on_every_cloud(self):
         for cloud in REFERENCES:
             for role in SECRETS:

@@ -1,4 +1,4 @@
-# The builds of scripts/test: the release binary and its tests, the mutations, and earlier releases.
+# The builds of scripts/test: the release binary and its tests, the mutations, and the previous release.
 # shellcheck shell=bash
 
 export DSTNODE=$ROOT/.build/release/dstnode
@@ -10,8 +10,22 @@ release_build() {
     step build-release "${cache[@]}" compile --product dstnode
 }
 
-# After release_build.
-test_build() { step build-tests compile_tests; }
+# beside_release_build FUNCTION...: runs these in this process meanwhile.
+beside_release_build() {
+    local build function
+    release_build &
+    build=$!
+    for function in "$@"; do "$function"; done
+    wait "$build"
+    stop_if_failed
+}
+
+# build_all FUNCTION...: also builds the Swift tests.
+build_all() {
+    beside_release_build "$@"
+    step build-tests compile_tests
+    stop_if_failed
+}
 
 compile_tests() {
     local before
@@ -48,18 +62,17 @@ fail_on_warnings() {
     [ ${#files[@]} = 0 ] || { touch -c "${files[@]}" && return 1; }
 }
 
-# previous_build [RELEASE]: records the binary's path for upgrade_suite.
-previous_build() { step "build-${1:-previous}" compile_previous "$@"; }
-
-has_previous_binary() { [ -n "${DSTNODE_PREVIOUS:-}" ] || scripts/build-previous --cached >/dev/null; }
+# previous_build [--optimized]: exports DSTNODE_PREVIOUS, unless that is set or the release cannot be built.
+previous_build() {
+    [ -z "${DSTNODE_PREVIOUS:-}" ] || return 0
+    step build-previous compile_previous "$@"
+    DSTNODE_PREVIOUS=$(<"$LOGS/previous.path")
+    export DSTNODE_PREVIOUS
+}
 
 compile_previous() {
-    local record=$LOGS/${1:-previous}.path code=0
-    if [ $# = 0 ] && [ -n "${DSTNODE_PREVIOUS:-}" ]; then
-        echo "$DSTNODE_PREVIOUS" >"$record"
-        return
-    fi
-    scripts/build-previous "$@" >"$record" || code=$?
+    local code=0
+    scripts/build-previous "$@" >"$LOGS/previous.path" || code=$?
     [ "$code" = 3 ] && [ "${CI:-}" != true ] || return "$code"
     echo "SKIPPED upgrade tests: clone the repository with its full history"
 }

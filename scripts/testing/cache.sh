@@ -1,4 +1,4 @@
-# Build results that outlive a checkout: earlier releases, and in CI the compiled dependencies and the last
+# Build results that outlive a checkout: the previous release, and in CI the compiled dependencies and the last
 # whole build. The cache holds one entry of each name, and may be deleted between runs.
 # shellcheck shell=bash
 

@@ -4,7 +4,7 @@
 
 LOGS=$ROOT/.build/test-logs
 mkdir -p "$LOGS"
-# Steps run in several processes, so their results are collected in a file.
+# Steps run in several processes, so a file collects their names when they start, and then their results.
 RESULTS=$(mktemp)
 SUMMARY=''
 
@@ -13,6 +13,8 @@ step() {
     local name=$1 log=$LOGS/$1.log began=$SECONDS result=ok progress
     shift
     say "$name"
+    : >"$log"
+    echo "$name" >>"$RESULTS"
     if [ -n "${VERBOSE:-}" ]; then
         "$@" 2>&1 | tee "$log" || result=FAILED
     else
@@ -22,9 +24,12 @@ step() {
         kill "$progress"
         sed -nE '/^(✔ Test run|SKIPPED|=+ .*[0-9]+ (passed|failed))/p' "$log"
     fi
-    echo "$name $((began - STARTED)) $((SECONDS - began)) $result" >>"$RESULTS"
+    record_step "$name" "$began" "$result"
     echo "   $name: $result after $((SECONDS - began)) s"
 }
+
+# record_step NAME START RESULT
+record_step() { echo "$1 $(($2 - STARTED)) $((SECONDS - $2)) $3" >>"$RESULTS"; }
 
 # show_progress NAME LOG: prints the log's last line at intervals, until it is killed.
 show_progress() {
@@ -49,6 +54,8 @@ together() {
 
 failed_steps() { awk '$4 == "FAILED" { print $1 }' "$RESULTS"; }
 
+unfinished_steps() { awk '{ fields[$1] = NF } END { for (name in fields) if (fields[name] == 1) print name }' "$RESULTS"; }
+
 # add_to_report TEXT
 add_to_report() { SUMMARY+=$1; }
 
@@ -58,9 +65,9 @@ stop_if_failed() { [ -z "$(failed_steps)" ] || exit 1; }
 report() {
     local name
     if [ -s "$RESULTS" ]; then
-        printf '\n%-64s %8s %8s  %s\n' step 'start/s' 'time/s' result
-        sort -n -k 2 "$RESULTS" | awk '{ printf "%-64s %8d %8d  %s\n", $1, $2, $3, $4 }'
-        printf '%-64s %8s %8d  (steps overlap)\n' total '' $((SECONDS - STARTED))
+        printf '\n%-28s %8s %8s  %s\n' step 'start/s' 'time/s' result
+        sort -s -n -k 2,2 "$RESULTS" | awk 'NF > 1 { printf "%-28s %8d %8d  %s\n", $1, $2, $3, $4 }'
+        printf '%-28s %8s %8d  (steps overlap)\n' total '' $((SECONDS - STARTED))
     fi
     [ -z "$SUMMARY" ] || echo "$SUMMARY"
     for name in $(failed_steps); do

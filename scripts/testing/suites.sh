@@ -1,76 +1,116 @@
-# The suites of scripts/test that drive real processes. NAME_setup installs what `suite NAME` needs.
+# The suites of scripts/test. Each installs its tools when it starts.
 # shellcheck shell=bash
 
 export DST_TEST_LOGS=$LOGS AWS_EC2_METADATA_DISABLED=true CHECKPOINT_DISABLE=1
 # Most tests wait more than they compute.
 JOBS=$(($(nproc) < 4 ? 2 * $(nproc) : 8))
 CONSOLE_TOOLS=$ROOT/.build/console-tests
+PYTEST_OPTIONS=(-v --durations 0 --durations-min 2)
+# Set in CI: the Unix time after which no test starts, and the files of the newest commits.
+DEADLINE='' CHANGED_FILES=()
 
 # suite_directory NAME: prints nothing for the integration suite, which is the testpaths of pytest.ini.
 suite_directory() {
     case $1 in
     integration) ;;
-    console | proof) echo "Tests/System/$1" ;;
+    simulations) echo Tests/Unit/SimulationTests ;;
     templates) echo cloud/tests ;;
-    *) echo "Tests/Deploy/$1" ;;
+    image) echo Tests/Deploy/release ;;
+    cloud | compose | helm | monitoring | packaging | release | vms) echo "Tests/Deploy/$1" ;;
+    *) echo "Tests/System/$1" ;;
     esac
 }
 
-# suite_jobs NAME: how many of its test classes may run at once.
-suite_jobs() {
+# suite_folders NAME: the suite's tests, and the parts of the product that mainly this suite tests.
+suite_folders() {
+    suite_directory "$1"
     case $1 in
-    integration | cloud) echo "${TEST_JOBS:-$JOBS}" ;;
-    *) echo "${TEST_JOBS:-1}" ;;
+    project) echo .ci docs scripts ;;
+    upgrade) echo Tests/Fixtures ;;
+    simulations) echo Sources/Simulation ;;
+    console) echo Sources/Server/CConsole ;;
+    cloud) echo Sources/External/Cloud Sources/External/Discovery ;;
+    templates) echo cloud ;;
+    helm) echo charts ;;
+    release) echo .github docker ;;
+    compose | monitoring | packaging) echo "$1" ;;
     esac
 }
 
-# is_installed NAME: prints a notice if the suite's set-up had to leave out its tools, which fails where CI=true.
-is_installed() {
+# marked_files 'MARKER|...' DIRECTORY...
+marked_files() { grep -rlE --include='test_*.py' "^ *(@|pytestmark = .*)pytest\.mark\.($1)\b" "${@:2}" | sort; }
+
+# shuffled WORD...: in an order that depends only on the commit.
+shuffled() { printf '%s\n' "$@" | sort -R --random-source=<(sha256sum <<<"$DST_COMMIT"); }
+
+# step_name SUITE MARKERS
+step_name() { if [[ $2 = 'early '* ]]; then echo "$1-early"; else echo "$1"; fi; }
+
+# suite NAME [MARKERS]: the tests that FILTER and this expression of pytest's markers select.
+suite() {
+    local name directory workers=0 selected=$FILTER options=(-m "${2:-}") runner
+    if [ "$1" = simulations ]; then
+        simulations "${2:-}"
+        return
+    fi
+    name=$(step_name "$1" "${2:-}") directory=$(suite_directory "$1")
+    install_clients
+    install_tools "$1"
+    has_tools "$1" || return 0
+    [ -z "$DEADLINE" ] ||
+        options+=("--start-before=$DEADLINE" "--order-seed=$DST_COMMIT" "--first=${CHANGED_FILES[*]}" --no-loadscope-reorder)
+    runner=("$PYTHON" -m pytest "${PYTEST_OPTIONS[@]}")
+    case $1 in
+    integration | s3 | identity | cluster | faults | features | project) workers=$JOBS ;;
+    upgrade) workers=2 ;;
+    cloud) workers=$JOBS runner=(root_pytest) ;;
+    proof | packaging) runner=(root_pytest) ;;
+    console) runner[0]=$CONSOLE_TOOLS/bin/python3 ;;
+    # Its progress and its figures are printed.
+    vms) runner+=(--capture no) ;;
+    release) selected="not test_source_build${FILTER:+ and ($FILTER)}" ;;
+    image) selected=test_source_build ;;
+    templates)
+        step "$name" env ${FULL_PROOF:+DST_APPLY_TESTS=1} cloud/tests/check "$FILTER" "${options[@]}"
+        return
+        ;;
+    esac
+    workers=${TEST_JOBS:-$workers}
+    step "$name" "${runner[@]}" ${directory:+"$directory"} -n "$((workers == 1 ? 0 : workers))" -k "$selected" "${options[@]}"
+}
+
+# root_pytest ARGUMENT...: for tests that create network namespaces.
+root_pytest() {
+    as_root env "PATH=$PATH:/usr/sbin:/sbin" "DSTNODE=$DSTNODE" "DST_TEST_LOGS=$LOGS" "CI=${CI:-}" \
+        "FULL_PROOF=$FULL_PROOF" "DSTNODE_BUGS=${FULL_PROOF:+$MUTATION_BUILD/dstnode}" AWS_EC2_METADATA_DISABLED=true \
+        "$PYTHON" -m pytest -p no:cacheprovider "${PYTEST_OPTIONS[@]}" "$@"
+}
+
+# install_tools SUITE
+install_tools() {
+    case $1 in
+    integration | s3)
+        integration_setup
+        terraform_setup
+        ;;
+    identity | cluster | faults | features) integration_setup ;;
+    project | templates) ;;
+    proof) install_packages gcc libc6-dev iproute2 iptables ;;
+    monitoring) install_packages prometheus prometheus-alertmanager ;;
+    cloud) install_packages dnsmasq-base iproute2 valgrind binutils ;;
+    upgrade) previous_build ;;
+    image) release_setup ;;
+    *) "$1_setup" ;;
+    esac
+}
+
+# has_tools SUITE: prints a notice if some could not be installed. Where CI=true, that has failed already.
+has_tools() {
     case $1 in
     console) command -v chromium >/dev/null || { echo "SKIPPED console tests: install chromium" && return 1; } ;;
     helm) [ -n "${KUBERNETES_PREFIX:-}" ] || { echo "SKIPPED Helm tests: install micromamba" && return 1; } ;;
+    upgrade | vms) [ -n "$DSTNODE_PREVIOUS" ] ;;
     esac
-}
-
-# suite_pytest NAME ARGUMENT...: pytest with the suite's tools and rights.
-suite_pytest() {
-    local command=("$PYTHON" -m pytest)
-    is_installed "$1" || return 0
-    case $1 in
-    # These create network namespaces.
-    proof | cloud | packaging)
-        command=(as_root env "PATH=$PATH:/usr/sbin:/sbin" "DSTNODE=$DSTNODE" "DST_TEST_LOGS=$LOGS" "CI=${CI:-}"
-            "FULL_PROOF=$FULL_PROOF" "DSTNODE_BUGS=${FULL_PROOF:+$MUTATION_BUILD/dstnode}"
-            AWS_EC2_METADATA_DISABLED=true 'PYTEST_ADDOPTS=-p no:cacheprovider' "${command[@]}")
-        ;;
-    # Its progress and its figures are printed.
-    vms) command+=(--capture no) ;;
-    console) command[0]=$CONSOLE_TOOLS/bin/python3 ;;
-    templates) command=(env ${FULL_PROOF:+DST_APPLY_TESTS=1} cloud/tests/check --pytest) ;;
-    esac
-    "${command[@]}" --durations 0 --durations-min 2 "${@:2}"
-}
-
-# suite NAME [TIER...]: the tests that FILTER selects, by default of every tier.
-suite() {
-    local name=$1${2:+-$2} tiers=("${@:2}") directory workers
-    [ $# -gt 1 ] || tiers=("${TIERS[@]}")
-    tiers=("${tiers[@]/#/--tier=}")
-    directory=$(suite_directory "$1")
-    workers=$(suite_jobs "$1")
-    [ "$workers" != 1 ] || workers=0
-    # The core includes the quick tier. The tests that passed are listed for check_evidence.
-    [ "${2:-}" != core ] || tiers+=(--tier=quick -rpfEs)
-    if [ "$1" = templates ]; then
-        step "$name" cloud/tests/check "$FILTER" "${tiers[@]}"
-    else
-        step "$name" suite_pytest "$1" -v ${directory:+"$directory"} -n "$workers" "${tiers[@]}" -k "$FILTER"
-    fi
-}
-
-# After the core. Elsewhere than in CI, a test may skip for lack of a tool.
-check_evidence() {
-    [ "${CI:-}" != true ] || step evidence "$PYTHON" Tests/System/project/evidence.py "$LOGS"/*-core.log
 }
 
 # On Ubuntu it is a snap.
@@ -78,19 +118,26 @@ install_chromium() {
     if grep -qsx ID=debian /etc/os-release; then install_packages chromium fonts-dejavu-core; fi
 }
 
-install_vault() {
-    local vault=$ROOT/.build/vault
-    if install_conda_packages "$vault" vault=1.21.4; then export VAULT_SERVER=$vault/bin/vault; fi
+# install_program VARIABLE PACKAGE PROGRAM: from conda-forge, unless the variable already names a binary.
+install_program() {
+    local prefix=$ROOT/.build/programs/${2%%=*}
+    if [ -z "${!1:-}" ] && install_conda_packages "$prefix" "$2"; then export "$1=$prefix/bin/$3"; fi
 }
 
-# The stores that migrations are tested from. Each variable may already name a binary.
+install_minio() { install_program MINIO_SERVER minio-server=2025.01.20 minio; }
+
+# The stores that migrations are tested from.
 install_sources() {
-    local prefix=$ROOT/.build/sources
-    if [ -n "${MINIO_SERVER:-}" ] && [ -n "${SEAWEEDFS_SERVER:-}" ] && [ -n "${GARAGE_SERVER:-}" ]; then return; fi
-    install_conda_packages "$prefix" minio-server=2025.01.20 seaweedfs=4.18 garage=2.2.0 || return 0
-    export MINIO_SERVER=${MINIO_SERVER:-$prefix/bin/minio}
-    export SEAWEEDFS_SERVER=${SEAWEEDFS_SERVER:-$prefix/bin/weed}
-    export GARAGE_SERVER=${GARAGE_SERVER:-$prefix/bin/garage}
+    install_minio
+    install_program SEAWEEDFS_SERVER seaweedfs=4.18 weed
+    install_program GARAGE_SERVER garage=2.2.0 garage
+}
+
+# Without providers.
+install_terraform() {
+    install_program TERRAFORM terraform=1.15.5 terraform
+    [ -z "${TERRAFORM:-}" ] || export PATH=${TERRAFORM%/*}:$PATH
+    command -v terraform >/dev/null || die "neither micromamba nor terraform is on the PATH"
 }
 
 # prepare DIRECTORY CODE: makes what several test processes would otherwise each try to make.
@@ -101,7 +148,7 @@ integration_setup() {
     install_brokers
     install_sources
     install_chromium
-    install_vault
+    install_program VAULT_SERVER vault=1.21.4 vault
 }
 
 # For the integration tests. Without micromamba they skip.
@@ -112,32 +159,16 @@ terraform_setup() {
     fi
 }
 
-proof_setup() { install_packages gcc libc6-dev iproute2 iptables; }
-
-# upgrade_suite [RELEASE]: after previous_build, which leaves no path where it skips.
-upgrade_suite() {
-    local binary
-    binary=$(<"$LOGS/${1:-previous}.path")
-    [ -z "$binary" ] || DSTNODE_PREVIOUS=$binary step "upgrade${1:+-$1}" \
-        suite_pytest upgrade -v Tests/System/upgrade -n "${TEST_JOBS:-2}" -k "$FILTER"
-}
-
-monitoring_setup() { install_packages prometheus prometheus-alertmanager; }
-
 console_setup() {
     install_sources
     install_chromium
-    install_vault
+    install_program VAULT_SERVER vault=1.21.4 vault
     if ! command -v chromium >/dev/null; then
         [ "${CI:-}" != true ] || die "the console tests need chromium"
     else
         install_test_environment "$CONSOLE_TOOLS" Tests/System/console/requirements.txt
     fi
 }
-
-cloud_setup() { install_packages dnsmasq-base iproute2 valgrind binutils; }
-
-templates_setup() { cloud/tests/check --install; }
 
 packaging_setup() {
     install_packages systemd-container debootstrap debian-archive-keyring lintian debhelper dpkg-dev \
@@ -168,14 +199,11 @@ vms_setup() {
     install_packages qemu-system-x86 qemu-utils mmdebstrap debian-archive-keyring fdisk e2fsprogs iproute2 \
         binutils debhelper dpkg-dev openssl
     helm_setup
-    if install_conda_packages "$ROOT/.build/coredns" coredns=1.8.4; then
-        export COREDNS=$ROOT/.build/coredns/bin/coredns
-    fi
+    install_program COREDNS coredns=1.8.4 coredns
     # It renders the user data.
-    if install_conda_packages "$ROOT/.build/terraform-cli" terraform=1.15.5; then
-        export PATH=$ROOT/.build/terraform-cli/bin:$PATH
-    fi
-    command -v terraform >/dev/null || die "neither micromamba nor terraform is on the PATH"
+    install_terraform
+    unset DSTNODE_PREVIOUS
+    previous_build --optimized
 }
 
 release_setup() {

@@ -13,7 +13,7 @@ FUZZ='^FuzzTests\.'
 # If all start at once, a test spends its time limit waiting for a thread. Needs Swift 6.3.
 WIDTH=SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=$(nproc)
 # Run directly, since `swift test` would build again. A test that hangs fails its step, and the log's last
-# line names it. `sanitize` and `mutation_tests` override the command.
+# line names it. `sanitize` and `mutation_unit_tests` override the command.
 SWIFT_TESTS=(timeout --foreground --verbose --kill-after 10 "${DST_SUITE_SECONDS:-1800}"
     env NO_COLOR=1 "$WIDTH" .build/release/dstoragePackageTests.xctest --testing-library swift-testing)
 STEP_PREFIX=''
@@ -43,22 +43,27 @@ consensus_seeds() {
 
 wire_seeds() { step wire-seeds "${SIMULATE[@]}" wire --seeds "${DST_WIRE_SEEDS:-300}"; }
 
-# Prints `TIER NAME` for each scenario of the binary.
-scenario_tiers() {
-    "$DSTNODE" simulate --list | awk '
-        NR == FNR { if (!/^#/) for (i = 2; i <= NF; i++) tier[$i] = $1; next }
-        { sub(/:.*/, ""); print ($0 in tier ? tier[$0] : "extended"), $0 }' Tests/scenarios.txt -
-}
+# scenarios quick|early|rest: one run of each scenario that Tests/scenarios.txt puts into that group.
+scenarios() { step "scenarios-$1" run_scenarios "$1"; }
 
-# scenarios TIER...
-scenarios() {
+run_scenarios() {
     local names
-    names=$(scenario_tiers | awk -v wanted=" $* " 'index(wanted, " " $1 " ") { print $2 }')
-    step "scenarios-$1" run_scenarios "$names"
+    names=$("${SIMULATE[@]}" --list | awk -v wanted="$1" '
+        NR == FNR { if (!/^#/) for (i = 2; i <= NF; i++) group[$i] = $1; next }
+        { sub(/:.*/, ""); if (($0 in group ? group[$0] : "rest") == wanted) print }' Tests/scenarios.txt -) || return
+    # shellcheck disable=SC2016,SC2086
+    shuffled $names | xargs -P "$(nproc)" -n 1 sh -c '[ "$(date +%s)" -ge "$0" ] || exec "$@"' \
+        "${DEADLINE:-9999999999}" "${SIMULATE[@]}" cluster --seed 1 --scenario
 }
 
-# run_scenarios NAMES: one run of each.
-run_scenarios() { xargs -P "$(nproc)" -n 1 "${SIMULATE[@]}" cluster --seed 1 --scenario <<<"$1"; }
+# simulations MARKERS: the groups that an expression of scripts/testing/ci.sh selects.
+simulations() {
+    [ -n "$1" ] || scenarios quick
+    [[ $1 = 'not early '* ]] || together 'scenarios early' consensus_seeds
+    [[ $1 != 'early '* ]] || return 0
+    together simulation_tests wire_seeds
+    scenarios rest
+}
 
 # The seed chooses the scenario, so these run each at least once.
 cluster_seeds() {
@@ -67,6 +72,13 @@ cluster_seeds() {
 }
 
 mutation_tests() {
+    mutation_build dstnode
+    mutation_build dstoragePackageTests
+    stop_if_failed
+    together mutation_unit_tests known_mutations
+}
+
+mutation_unit_tests() {
     local SWIFT_TESTS=("${SWIFT_TESTS[@]/#.build\/release/$MUTATION_BUILD}")
     SWIFT_DETERMINISTIC_HASHING=1 step mutation-tests "${SWIFT_TESTS[@]}" --no-parallel \
         --filter MutationTests

@@ -3,8 +3,6 @@
 import unittest
 from datetime import datetime, timedelta, timezone
 
-import pytest
-
 from cloud_cluster import CloudCluster, DiscoveryCase, FakeCloud
 from cluster import http_get, wait_until
 from content import content
@@ -56,7 +54,6 @@ class Departure(DiscoveryCase):
             self.assertEqual(s3.get_object(Bucket="kept", Key=key)["Body"].read(), body)
         self.failed = False
 
-    @pytest.mark.extended
     def test_all_disks_are_drained(self):
         node = self.watched("s4")
         node.environment.update(DATA_PATHS=f"{node.data}/d{{1...2}}", REQUIRE_MOUNTS="false")
@@ -87,7 +84,6 @@ class Departure(DiscoveryCase):
         self.failed = False
 
 
-@pytest.mark.extended
 class Fragments(DiscoveryCase):
     def test_a_machine_waits_for_its_replacement(self):
         """with 3+2 on three machines of two disks, a terminating machine drains once a fourth has joined"""

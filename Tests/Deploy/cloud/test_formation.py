@@ -50,7 +50,7 @@ class Formation(DiscoveryCase):
         got = self.cluster.s3(1).get_object(Bucket="formed", Key="k")["Body"].read()
         self.assertEqual(got, body)
 
-    @pytest.mark.core("instance-groups")
+    @pytest.mark.early
     def test_aws(self):
         """ten nodes form through AWS's list: pages, empty ones, strangers"""
         self.form("aws")
@@ -375,7 +375,6 @@ class Discover(unittest.TestCase):
                 print(f"      {cloud}: {(many - one) / 1024:.1f} MiB")
                 self.assertLessEqual(many - one, 20 << 10)
 
-    @pytest.mark.cpu
     def test_parsing_is_linear(self):
         """four times the instances take four times the instructions, not sixteen times"""
         directory = tempfile.TemporaryDirectory()

@@ -16,8 +16,6 @@ from fragments import coded_chunks, inspect, wait_for_coded_writes
 from instance_group import COUNTS, WAIT_SECONDS, GroupCluster, LoadBalancer
 from writers import Writers, verify
 
-pytestmark = pytest.mark.extended
-
 # The launch hook's timeout: longer than a node that is ready takes to complete it.
 BROKEN_HOOK_SECONDS = 8
 
@@ -120,7 +118,7 @@ class ErasureCodedRefresh(RefreshCase):
 
 
 class InstanceRefresh(RefreshCase):
-    @pytest.mark.core("instance-groups")
+    @pytest.mark.early
     def test_a_good_refresh(self):
         """every node is replaced, new one first, with no failed request and full fault tolerance"""
         cluster = self.cluster

@@ -7,14 +7,10 @@ import unittest
 from collections import Counter
 from datetime import datetime, timedelta, timezone
 
-import pytest
-
 from cloud_cluster import METADATA_ENDPOINTS
 from cloud_machines import MachineCluster
 from cluster import http_get, wait_until
 from content import content
-
-pytestmark = pytest.mark.extended
 
 # How long a settled cluster is watched.
 WATCH_SECONDS = 130

@@ -2,16 +2,12 @@
 
 import unittest
 
-import pytest
-
 from cluster import wait_until
 from cluster_case import ClusterCase
 from content import KIB, content
 from exposition import Scrape
 from regions import Regions
 from writers import Writers, verify
-
-pytestmark = pytest.mark.extended
 
 
 class ThreeRegions(ClusterCase):

@@ -16,7 +16,7 @@ def image():
         return given
     program = os.environ.get("DSTNODE")
     if not program:
-        raise AssertionError("DSTNODE must name the release program: use scripts/test --compose")
+        raise AssertionError("DSTNODE must name the release program: use scripts/test compose")
     tag = f"dstorage-test:{os.getpid()}"
     run(CHECKOUT / "docker" / "build", "--program", program, tag, seconds=900)
     _remove_at_exit(tag)

@@ -6,8 +6,6 @@ import re
 import shutil
 import unittest
 
-import pytest
-
 from cluster import s3_client, wait_until
 from content import KIB, content
 from engine import CHECKOUT, compose_command, compose_commands, run
@@ -42,7 +40,6 @@ class Files(unittest.TestCase):
                 self.assertIn("/etc/dstorage/tls/cert.pem", done.stdout)
                 self.assertEqual(done.stderr, "")
 
-    @pytest.mark.extended
     def test_profiles_that_do_not_fit(self):
         """compose/up counts the layout's storage nodes and zones before it starts anything"""
         script = '. compose/lib.sh; find_compose; add_overlays "$@"; check_erasure_coding "$@"'
@@ -61,7 +58,6 @@ class Files(unittest.TestCase):
                 self.assertIn(refusal, done.stderr)
 
 
-@pytest.mark.extended
 class Layouts(unittest.TestCase):
     def run(self, result=None):
         before = len(result.failures) + len(result.errors)

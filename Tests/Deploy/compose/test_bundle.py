@@ -64,7 +64,7 @@ class Bundle(unittest.TestCase):
                     self.assertIn("gateway-3", done.stdout)
                     self.assertEqual(done.stderr, "")
 
-    @pytest.mark.core("compose", "uninstall")
+    @pytest.mark.early
     def test_up_and_down(self):
         """compose/up brings up a cluster that works, compose/down removes it and keeps the data"""
         cluster = self.project("bundle", ["compose.yaml"])

@@ -5,12 +5,8 @@ import sqlite3
 import unittest
 from contextlib import closing
 
-import pytest
-
 from compose_case import ComposeCase
 from content import KIB, MIB, content
-
-pytestmark = pytest.mark.extended
 
 SIZES = [70 * KIB, 300 * KIB, MIB, 19 * MIB]
 

@@ -7,6 +7,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import pytest
+
 from engine import CHECKOUT, run
 
 DOCKER = {"CpuCfsQuota": True, "SecurityOptions": ["name=seccomp"]}
@@ -17,6 +19,7 @@ case "$*" in
 *RemoteSocket*) echo /no/podman.sock ;;
 'compose version') echo "${VERSION-}" ;;
 compose*' up '*) echo "cpus=${NODE_CPUS-} restart=${RESTART_POLICY-}" ;;
+compose*' down '*) echo "$*" ;;
 *'.Label '*) exit 125 ;;
 *.Mounts*) echo /host_mnt/Users/someone/tls ;;
 inspect*compose.service*) echo gateway-1 ;;
@@ -135,6 +138,12 @@ class Scripts(unittest.TestCase):
             self.script(*command, info=info, VERSION=version)
             self.assertIn(command[-1], calls.read_text().split())
             calls.unlink()
+
+    @pytest.mark.core("compose-down")
+    def test_down_removes_volumes_only_on_request_and_only_those_of_its_project(self):
+        self.assertEqual(self.script("down").partition(" down ")[2].split(), ["--remove-orphans", "--timeout", "30"])
+        self.assertIn("unknown argument", self.script("down", "--volume", check=False))
+        self.assertRegex(self.script("down", "--volumes", COMPOSE_PROJECT_NAME="mine"), "--project-name mine .* down .*--volumes")
 
     def test_up_waits_for_the_load_balancer(self):
         """its address is the endpoint that the script prints"""

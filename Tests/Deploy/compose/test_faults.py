@@ -10,8 +10,6 @@ from cluster import http_get
 from compose_case import ComposeCase
 from content import MIB, content
 
-pytestmark = pytest.mark.extended
-
 SILENT = ("suspect", "down")
 
 
@@ -222,7 +220,7 @@ class Faults(ComposeCase):
 
     # Disks
 
-    @pytest.mark.core("lost-disk", "compose")
+    @pytest.mark.early
     def test_storage_volume_lost(self):
         """a storage node comes back without its disk: a new one by its name, filled again"""
         large = self.put_large()

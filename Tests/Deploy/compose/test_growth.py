@@ -2,15 +2,11 @@
 
 import unittest
 
-import pytest
-
 from compose_case import ComposeCase
 from content import MIB, content
 from engine import docker, run
 from image import image
 from project import Project
-
-pytestmark = pytest.mark.extended
 
 DISK = 12 << 30
 

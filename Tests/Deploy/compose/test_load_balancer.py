@@ -6,16 +6,12 @@ import unittest
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
-import pytest
-
 from botocore.exceptions import IncompleteReadError, ResponseStreamingError
 from cluster import http_get, wait_until
 from compose_case import ComposeCase
 from content import KIB, MIB, content
 from patient import PatientClients
 from project import Project
-
-pytestmark = pytest.mark.extended
 
 # More than the sockets between a gateway and a client hold.
 LONG_BYTES = 40 * MIB

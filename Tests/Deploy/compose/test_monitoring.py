@@ -10,15 +10,11 @@ import ssl
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
-import pytest
-
 from cluster import free_ports, http_get, wait_until
 from compose_case import ComposeCase
 from engine import CHECKOUT, docker, run
 from image import image, monitoring_image
 from project import Project
-
-pytestmark = pytest.mark.extended
 
 OVERLAYS = ("single", "https", "monitoring")
 NODES = {"coordinator-1:9000", "storage-1:9000", "gateway-1:9000"}

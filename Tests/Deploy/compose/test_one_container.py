@@ -63,7 +63,7 @@ class ContainerCase(unittest.TestCase):
         self.client(port).put_object(Bucket="files", Key="key", Body=b"x" * 100_000)
 
 
-@pytest.mark.core("image")
+@pytest.mark.early
 class OneContainer(ContainerCase):
     def test_minio_service_then_plain_run(self):
         """any user, a read-only root and a new volume, whose data the next container serves"""
@@ -85,7 +85,7 @@ class MinIODefaults(ContainerCase):
     image = staticmethod(minio_image)
     service = (*MINIO_KEY, "-e", "MINIO_DEFAULT_BUCKETS=files")
 
-    @pytest.mark.core("image")
+    @pytest.mark.early
     def test_entry_point_on_a_mount_of_root(self):
         script = f"""minio server srv/objects &
             until mc alias set s http://localhost:9000 {USER} {PASSWORD}; do sleep 1; done
@@ -99,7 +99,6 @@ class MinIODefaults(ContainerCase):
         self.assertRaises(s3.exceptions.BucketAlreadyOwnedByYou, s3.create_bucket, Bucket="files")
         self.assertTrue(any((self.directory / "new").iterdir()))
 
-    @pytest.mark.extended
     def test_anonymous_volume_outlives_the_container(self):
         options = (*self.service, "--user", "4321:4321", "--read-only", "--cap-drop", "ALL")
         self.start(*options, command=("server", "./data"))
@@ -113,7 +112,6 @@ class MinIODefaults(ContainerCase):
         self.start(*options, "--volumes-from", old, command=("server", "/data"))
         self.assert_kept()
 
-    @pytest.mark.extended
     def test_bitnami_service_passes_over_the_anonymous_volume(self):
         self.start(*self.service, "-v", f"{self.name}:/bitnami/minio/data")
         self.write()
@@ -121,7 +119,6 @@ class MinIODefaults(ContainerCase):
         self.start(*MINIO_KEY, "-v", f"{self.name}:/data")
         self.assert_kept()
 
-    @pytest.mark.extended
     def test_bitnami_service_inherits_its_anonymous_volume(self):
         """Compose hands on the volumes that both images declare."""
         self.start(*self.service, "-e", "DATA_PATH=/bitnami/minio/data")
@@ -135,20 +132,17 @@ class MinIODefaults(ContainerCase):
         self.start(*self.service, "-v", f"{volume}:/bitnami/minio/data")
         self.assert_kept()
 
-    @pytest.mark.extended
     def test_user_from_variables(self):
         user = (f"--env=MINIO_{pair}" for pair in ("USERNAME=a", "GROUPNAME=a", "UID=4321", "GID=4322"))
         self.start(*self.service, *user, command=("server", "/tmp/objects"))
         self.write()
         self.assertEqual(docker("exec", self.name, "stat", "--format=%u:%g", "/tmp/objects"), "4321:4322")
 
-    @pytest.mark.extended
     def test_drives_without_volumes(self):
         self.start(*self.service, command=("server", "/data{1...4}"))
         self.write()
         self.assertIn("all objects are lost", self.log())
 
-    @pytest.mark.extended
     def test_guide(self):
         """takes over a real MinIO's volume, goes back to MinIO, returns, and frees the space"""
         minio = MinIO(MINIO_ROOT_USER=USER, MINIO_ROOT_PASSWORD=PASSWORD)
@@ -171,13 +165,11 @@ class MinIODefaults(ContainerCase):
         self.assertFalse((minio.data / ".minio.sys").exists())
         self.assert_kept()
 
-    @pytest.mark.extended
     def test_no_default_password(self):
         self.start(command=("server", "/data"))
         self.assert_refused("MINIO_ROOT_USER")
 
 
-@pytest.mark.extended
 class Variants(ContainerCase):
     def test_new_host_name_and_address(self):
         options = ("--user", "4321", "--read-only", *OWN_KEY, "-v", f"{self.name}:/var/lib/dstorage")

@@ -2,14 +2,10 @@
 
 import re
 
-import pytest
-
 from compose_case import ComposeCase
 from content import KIB, content
 from engine import CHECKOUT, run
 from project import Project
-
-pytestmark = pytest.mark.extended
 
 BLOCK = re.compile(r"^<!-- compose: (\w+) -->\n```sh\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 SIZES = {"inline": 100, "chunk": 300 * KIB}

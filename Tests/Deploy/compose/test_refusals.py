@@ -5,15 +5,11 @@ import secrets
 import unittest
 import uuid
 
-import pytest
-
 from cluster import http_get
 from compose_case import ComposeCase
 from engine import docker, inspect, run
 from image import image
 from project import Project
-
-pytestmark = pytest.mark.extended
 
 
 class Refusals(ComposeCase):

@@ -29,7 +29,7 @@ def is_listening(port):
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
-@pytest.mark.core("image")
+@pytest.mark.early
 class Tutorial(unittest.TestCase):
     def setUp(self):
         taken = [f"{kind} {name}" for kind, names in RESOURCES.items() for name in names if exists(kind, name)]

@@ -5,12 +5,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import pytest
-
 from cluster import plain_environment
 from engine import CHECKOUT, compose_command, run
-
-pytestmark = pytest.mark.extended
 
 
 class VaultFiles(unittest.TestCase):

@@ -84,7 +84,7 @@ class RunningCase(ReleaseCase):
         return self.plane.request("POST", f"{self.api}/pods/{NAME}-{ordinal}/eviction", eviction)
 
 
-@pytest.mark.core("helm")
+@pytest.mark.early
 class RollingUpdate(RunningCase):
     def test_under_load(self):
         """three pods in three zones are replaced one at a time without a failed request"""
@@ -100,7 +100,6 @@ class RollingUpdate(RunningCase):
         self.assertCountEqual([node["zone"] for node in self.members("storage")], set(ZONES.values()))
 
 
-@pytest.mark.extended
 class Scaling(RunningCase):
     def test_growth(self):
         """one pod grows to three without a restart, cannot go back, and survives its first disk"""
@@ -190,7 +189,6 @@ class Scaling(RunningCase):
         self.assertIn("mode=distributed", self.pod(1).log.read_text())
 
 
-@pytest.mark.extended
 class Repair(RunningCase):
     BROKEN: ClassVar = {"LOG_LEVEL": "invalid"}
 
@@ -245,7 +243,6 @@ class Repair(RunningCase):
         self.kubectl("rollout", "status", f"statefulset/{NAME}", "--timeout=200s")
 
 
-@pytest.mark.extended
 class Options(RunningCase):
     def test_tls_and_gateways(self):
         """existing secrets, required TLS, gateways, zones from the API, a proxy and another user work together"""

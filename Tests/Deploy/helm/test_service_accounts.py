@@ -2,8 +2,6 @@
 
 import json
 
-import pytest
-
 from certificates import Authority
 from cluster import DSTNODE, wait_until
 from control_plane import ControlPlane, control_plane
@@ -11,8 +9,6 @@ from iam_case import create_role, trust
 from manual import adapt, examples, run_example
 from token_issuer import TokenIssuer
 from web_identity_case import WebIdentityCase
-
-pytestmark = pytest.mark.extended
 
 PAGE = "access/single-sign-on.md"
 ROLE = "arn:aws:iam::dstorage:role/uploader"

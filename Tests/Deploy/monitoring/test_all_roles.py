@@ -3,12 +3,8 @@
 import subprocess
 import urllib.request
 
-import pytest
-
 import test_live
 from all_in_one import AllInOneCluster
-
-pytestmark = pytest.mark.extended
 
 
 class ThreeNodes(test_live.Live):

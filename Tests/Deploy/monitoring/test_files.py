@@ -20,7 +20,7 @@ class Rules(unittest.TestCase):
         output = tool("promtool", "check", "rules", "--lint-fatal", *RULES)
         self.assertEqual(sum(map(int, re.findall(r"(\d+) rules found", output))), len(alerts()))
 
-    @pytest.mark.core("monitoring")
+    @pytest.mark.early
     def test_unit_tests(self):
         """promtool test rules passes"""
         self.assertEqual(tool("promtool", "test", "rules", *TESTS).count("SUCCESS"), len(RULES))

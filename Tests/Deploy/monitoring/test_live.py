@@ -143,7 +143,7 @@ class Live(ClusterCase):
             selector, label = re.fullmatch(r"label_values\((.+), (\w+)\)", variable["query"]).groups()
             self.assertEqual({row[label] for row in self.series(selector)}, {"dstorage"})
 
-    @pytest.mark.core("monitoring")
+    @pytest.mark.early
     def test_rules(self):
         """every rule reads series that exist and whose labels match, and none fires on a healthy cluster"""
         rules = [rule for group in servers.api(self.prometheus, "rules")["groups"] for rule in group["rules"]]

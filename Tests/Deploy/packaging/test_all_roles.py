@@ -40,7 +40,7 @@ class AllRolesCluster(VMCluster):
         wait_until("a healthy status", lambda: self.client(block("use").split("aws s3")[0]), 120, 1)
 
 
-@pytest.mark.core("package", "uninstall")
+@pytest.mark.early
 class OneNode(ClusterCase):
     @classmethod
     def make_cluster(cls):

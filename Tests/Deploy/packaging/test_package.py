@@ -6,8 +6,6 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import pytest
-
 from cluster import DSTNODE, plain_environment
 from guide import ROOT, blocks
 from machines import call
@@ -17,7 +15,6 @@ UNITS = ROOT / "packaging" / "systemd"
 EXPOSURE_MAX = 2.0
 
 
-@pytest.mark.ci
 class Dependencies(unittest.TestCase):
     def test_supported_systems(self):
         """every supported system that takes the package has what it depends on"""

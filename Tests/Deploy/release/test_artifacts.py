@@ -12,8 +12,6 @@ from cluster import DSTNODE
 from engine import CHECKOUT, run
 from images import remove_new_tags
 
-pytestmark = pytest.mark.extended
-
 RELEASE = CHECKOUT / "scripts/release"
 
 
@@ -25,7 +23,7 @@ class Artifacts(unittest.TestCase):
         self.addCleanup(scratch.cleanup)
         self.output = Path(scratch.name) / "files"
 
-    @pytest.mark.core("release")
+    @pytest.mark.early
     def test_each_file_serves(self):
         """the tarball, the package and both images each serve an object on a new machine"""
         remove_new_tags(self)

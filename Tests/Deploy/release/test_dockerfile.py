@@ -10,12 +10,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import pytest
-
 from engine import CHECKOUT, docker, run
 from images import build_image
-
-pytestmark = pytest.mark.cpu
 
 # They would add minutes, for BoringSSL.
 EXPENSIVE = {"CCore", "CTasks"}

@@ -8,16 +8,12 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import pytest
-
 from cluster import DSTNODE
 from engine import CHECKOUT, run
 
 sys.path.append(str(CHECKOUT / "cloud"))
 
 from quickstart import machine_os
-
-pytestmark = pytest.mark.cpu
 
 CHECK = CHECKOUT / "packaging/check-systems"
 SYSTEMS = json.loads((CHECKOUT / "packaging/systems.json").read_text())

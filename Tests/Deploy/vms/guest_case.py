@@ -14,7 +14,7 @@ from guests import WAIT_SECONDS, Lab
 from guide import ROOT
 from machines import call
 
-PREVIOUS_COMMIT = "2c8690a1d99d9bc6500beef794735e0d5d412153"
+PREVIOUS_COMMIT = "8d59144a15dcd5446e811a5df4266d5a77076043"
 BUILT = tempfile.TemporaryDirectory(prefix="dst-vm-packages-")
 
 
@@ -34,13 +34,13 @@ def current_package():
 
 @functools.cache
 def previous_package():
-    """Release 0.4.0, with that release's units and maintainer scripts."""
+    """Release 0.5.0, with that release's units and maintainer scripts."""
     tree = Path(BUILT.name, "previous")
     tree.mkdir()
     archive = tree / "tree.tar"
     call("git", "-c", f"safe.directory={ROOT}", "archive", "--output", archive, PREVIOUS_COMMIT, cwd=ROOT)
     call("tar", "--extract", "--file", archive, cwd=tree)
-    return build_package(tree, os.environ["DSTNODE_PREVIOUS"], "0.4.0")
+    return build_package(tree, os.environ["DSTNODE_PREVIOUS"], "0.5.0")
 
 
 class Client:

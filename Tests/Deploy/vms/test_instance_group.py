@@ -13,7 +13,7 @@ from guide import block
 from writers import Writers, verify
 
 
-@unittest.skipUnless(os.environ.get("DSTNODE_PREVIOUS"), "DSTNODE_PREVIOUS does not name release 0.4.0")
+@unittest.skipUnless(os.environ.get("DSTNODE_PREVIOUS"), "DSTNODE_PREVIOUS does not name release 0.5.0")
 class InstanceGroup(GuestCase):
     seconds_max = 3 * 3600
 

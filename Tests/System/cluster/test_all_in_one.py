@@ -5,8 +5,6 @@ import shutil
 import subprocess
 import unittest
 
-import pytest
-
 from all_in_one import SECRETS, AllInOneCluster
 from cluster import DSTNODE, http_get, wait_until
 from cluster_case import ClusterCase
@@ -144,7 +142,6 @@ class Fresh(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         self.assertEqual(read(self.cluster.start().s3()), OBJECTS)
 
-    @pytest.mark.extended
     def test_the_storage_role_is_drained_away(self):
         write(self.cluster.start().s3())
         self.cluster.join("s2", role="storage", CAPACITY_GB="1")

@@ -2,8 +2,6 @@
 
 import socket
 
-import pytest
-
 from cluster import Cluster, wait_until
 from cluster_case import OwnClusterCase
 from content import MIB, content
@@ -11,8 +9,6 @@ from direct_relay import DirectRelay
 from exposition import Scrape
 from fragments import inspect, wait_for_coded_writes
 from test_fsck import overwrite
-
-pytestmark = [pytest.mark.extended, pytest.mark.ci]
 
 BUCKET = "data"
 BAD_COPY = "a copy of a chunk is missing or corrupt"

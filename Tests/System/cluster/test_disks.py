@@ -13,8 +13,6 @@ from exposition import Scrape
 from mounts import Mounts
 from test_release_fixture import FixtureCase
 
-pytestmark = pytest.mark.extended
-
 FOUR = ("d1", "d2", "d3", "d4")
 
 
@@ -87,7 +85,7 @@ class DisksCase(OwnClusterCase):
         self.assertIn(text, node.tail(1))
 
 
-@pytest.mark.core("one-machine")
+@pytest.mark.early
 class Unmounted(DisksCase):
     def test_a_disk_disappears_and_returns(self):
         self.use(AllInOneCluster("disks"), "n1")

@@ -24,10 +24,8 @@ from rollback import copy_coordinators, put_coordinators_back
 from test_fsck import keys, overwrite
 from test_recovery import offline
 
-pytestmark = pytest.mark.extended
 
-
-@pytest.mark.core("erasure")
+@pytest.mark.early
 class TwoAndTwo(ErasureCase):
     def test_four_of_five_nodes_are_destroyed(self):
         """two nodes are destroyed and rebuilt, then two others: everything reads at each step"""
@@ -54,7 +52,6 @@ class TwoAndTwo(ErasureCase):
         self.read_all()
 
 
-@pytest.mark.ci
 class Space(ErasureCase):
     def usable_share(self):
         space = self.cluster.status()["space"]

@@ -2,16 +2,12 @@
 
 import unittest
 
-import pytest
-
 from cluster import wait_until
 from content import MIB
 from erasure_case import BUCKET, ErasureCase
 from fragments import WAIT_SECONDS, inspect, wait_for_fragments
 from rollback import metric
 from test_fsck import forget
-
-pytestmark = pytest.mark.extended
 
 
 class ErasureHealth(ErasureCase):

@@ -10,7 +10,6 @@ import shlex
 import shutil
 import subprocess
 
-import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
 from all_in_one import AllInOneCluster
@@ -63,7 +62,6 @@ class Btrfs(FileSystemCase):
         self.mounts.give(self.node, *names)
         del self.node.environment["DATA_PATH"]
 
-    @pytest.mark.extended
     def test_deleted_space_returns(self):
         self.mounts.format("volume", "btrfs", 500)
         self.start()

@@ -17,8 +17,6 @@ from cluster_case import ClusterCase
 from content import KIB, MIB, content
 from disk_case import segments
 
-pytestmark = pytest.mark.extended
-
 RAISE = ("settings", "set", "REPLICATION_FACTOR")
 BUCKET = {"Bucket": "grow"}
 PART = 5 * MIB
@@ -121,7 +119,6 @@ class GrowthCase(ClusterCase):
         self.s3 = self.cluster.s3()
 
 
-@pytest.mark.ci
 class OneToThree(GrowthCase):
     @classmethod
     def make_cluster(cls):

@@ -5,8 +5,6 @@ import re
 import subprocess
 from contextlib import closing
 
-import pytest
-
 from all_in_one import AllInOneCluster
 from cluster import DSTNODE, http_get, plain_environment
 from cluster_case import ClusterCase
@@ -100,7 +98,6 @@ class ImageClient(ClusterCase):
             self.assertIn("unsupported command", text)
             self.assertNotIn("top-secret", text)
 
-    @pytest.mark.extended
     def test_certificates_are_verified(self):
         with closing(MinIO(https=True).start()) as server:
             line = f"alias set tls {server.url} {server.access_key} {server.secret_key}"
@@ -112,7 +109,6 @@ class ImageClient(ClusterCase):
             (authorities / "ca.crt").write_bytes(server.ca_file.read_bytes())
             self.mc("ls tls")
 
-    @pytest.mark.extended
     def test_output_and_effects_match_the_real_client(self):
         lines = [
             "mb s/B", "mb -p s/B", "mb s/B/x/y", "mb s", "ls s/B-missing", "ls -r s/B", "ls -r s/B/d",

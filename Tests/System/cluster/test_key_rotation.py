@@ -120,7 +120,7 @@ class UnderLoad(Rotations):
         self.assert_readable({**objects, **load.written})
 
 
-@pytest.mark.core("keys")
+@pytest.mark.early
 class AfterRestore(Rotations):
     @classmethod
     def make_cluster(cls):

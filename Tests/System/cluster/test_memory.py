@@ -30,7 +30,7 @@ class Crowd(ClusterCase):
     def make_cluster(cls):
         return Cluster("crowd", storage=3, gateways=1)
 
-    @pytest.mark.core("bounds")
+    @pytest.mark.early
     def test_more_uploads_than_memory(self):
         """of too many uploads at once some are told to slow down; the others are served"""
         limits = "ObjectStore/ObjectStoreLimits"

@@ -10,7 +10,6 @@ import subprocess
 import unittest
 
 import boto3
-import pytest
 import urllib3
 from botocore.config import Config
 from botocore.exceptions import ClientError
@@ -208,7 +207,6 @@ class SingleNode(ServiceCase):
             self.assertEqual(done.returncode == 0, succeeds, done.stderr)
         self.assert_holds(cluster.start().s3(), "key")
 
-    @pytest.mark.extended
     def test_a_static_key_is_added_rotated_and_replaced(self):
         cluster, node = self.service()
         self.store(cluster.start().s3(), "key")
@@ -230,7 +228,6 @@ class SingleNode(ServiceCase):
         rotate(MINIO_KMS_SECRET_KEY=new, ENCRYPTION_KEY=own)
         self.assert_holds(restart(node, MINIO_KMS_SECRET_KEY="").s3(), "key")
 
-    @pytest.mark.extended
     def test_drives_on_one_file_system_survive_the_loss_of_the_first(self):
         cluster, node = self.service(drives="/d{1...4}", DEFAULTS_PROFILE="minio")
         node.command += ["-S", cluster.directory / "certs"]
@@ -269,7 +266,6 @@ class ServerURLs(ServiceCase):
         for name, secret in cluster.secrets().items():
             self.assertEqual(secret, hmac.digest(hmac.digest(bytes(32), master, "sha256"), name.encode() + b"\1", "sha256").hex())
 
-    @pytest.mark.extended
     def test_a_server_and_a_drive_are_replaced_and_the_password_changes(self):
         cluster, node = self.service(4, "/d{1...2}", DEFAULTS_PROFILE="minio")
         self.wait_for_profile(cluster.start(), "4+4")
@@ -326,7 +322,6 @@ class ServerURLs(ServiceCase):
         intruder.start().wait_for_log("issued under a different CLUSTER_SECRET")
         self.assertFalse(intruder.is_ready())
 
-    @pytest.mark.extended
     def test_a_new_pool_waits_for_the_old_servers_over_https(self):
         cluster, _ = self.service(6, https=True)
         for file, name in zip(cluster.tls_files, ("public.crt", "private.key"), strict=True):
@@ -346,7 +341,6 @@ class ServerURLs(ServiceCase):
         start(old, urls)
         self.assert_holds(cluster.wait_ready().s3(5), "key")
 
-    @pytest.mark.extended
     def test_two_servers_form_one_cluster(self):
         cluster, node = self.service(2, "/d{1...2}", DEFAULTS_PROFILE="minio")
         self.wait_for_profile(cluster.start(), "2+2")

@@ -130,7 +130,7 @@ class TooFew(NodeCase):
             self.assertNotEqual(answer.returncode, 0, name)
             self.assertIn(reason, answer.stderr)
 
-    @pytest.mark.core("node-remove")
+    @pytest.mark.early
     def test_who_holds_copies_is_not_removed(self):
         """a stopped node that is still a replica node is removed by force only"""
         node = self.cluster.node("s3")

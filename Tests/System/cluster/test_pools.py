@@ -2,14 +2,10 @@
 
 import unittest
 
-import pytest
-
 from cluster import Cluster, wait_until
 from content import MIB
 from erasure_case import BUCKET, SETTINGS, ErasureCase
 from fragments import WAIT_SECONDS, wait_for_coded_writes
-
-pytestmark = pytest.mark.extended
 
 
 class Pools(ErasureCase):

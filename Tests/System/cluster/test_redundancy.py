@@ -3,14 +3,10 @@
 import shutil
 import unittest
 
-import pytest
-
 from all_in_one import AllInOneCluster
 from cluster import Cluster, http_get, wait_until
 from disk_case import body, chunk_offsets, corrupt, metric
 from load import Load
-
-pytestmark = pytest.mark.extended
 
 SECONDS_MAX = 300
 
@@ -60,7 +56,6 @@ class Redundancy(unittest.TestCase):
         done = self.health(nodes, "--redundant", "--wait", f"{SECONDS_MAX}s")
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
-    @pytest.mark.ci
     def test_missed_copies(self):
         """it fails while copies are missing, passes once they are there, and stays so when a peer fails"""
         _, second, third = self.start(AllInOneCluster("redundancy", 3))
@@ -82,7 +77,6 @@ class Redundancy(unittest.TestCase):
         self.put(1)
         wait_for(third)
 
-    @pytest.mark.ci
     def test_one_node(self):
         """a single node passes, also when a client gives the parameter a value"""
         (node,) = self.start(AllInOneCluster("redundancy"))

@@ -8,7 +8,6 @@ import subprocess
 import time
 from pathlib import Path
 
-import pytest
 from botocore.exceptions import ClientError
 
 from chunk_counts import wait_for_chunks
@@ -81,7 +80,6 @@ class OtherGateway(RefusalCase):
         self.wait_for_status(f"g2: refused requests: 1, .*{bucket}.*dstnode bucket quota", 0)
         self.assertIn(bucket, self.cluster.status()["notes"][0])
 
-    @pytest.mark.extended
     def test_audit_sink(self):
         """a blocked audit sink is a problem until it is read again"""
         bucket, s3 = self.bucket(), self.cluster.s3(1, attempts=1)
@@ -199,7 +197,6 @@ class CorrectedClocks(RefusalCase):
         self.assertEqual(s3.get_object(Bucket="vault", Key="key")["Body"].read(), CHUNKED)
 
 
-@pytest.mark.extended
 class HungTarget(RefusalCase):
     @classmethod
     def make_cluster(cls):

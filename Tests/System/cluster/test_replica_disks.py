@@ -6,8 +6,6 @@ import os
 import re
 import subprocess
 
-import pytest
-
 from all_in_one import AllInOneCluster
 from cluster import http_get, wait_until
 from content import content
@@ -60,7 +58,6 @@ class LateDisks(ReplicasCase):
         return logged and http_get(self.node.address, "/health")[0] == 200
 
 
-@pytest.mark.extended
 class HungDisk(ReplicasCase):
     def test_a_hung_learner_is_not_promoted(self):
         self.equip(*THREE, ext4=["d2"])

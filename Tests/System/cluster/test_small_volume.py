@@ -11,7 +11,7 @@ from volume_case import BUCKET, GB, INLINE, LARGE, VolumeCase
 
 
 class SmallVolume(VolumeCase):
-    @pytest.mark.core("single-node")
+    @pytest.mark.early
     def test_large_objects(self):
         """objects take most of a 1 GB ext4 volume, and leave the catalogue its reserve"""
         self.mount_ext4()
@@ -50,7 +50,6 @@ class SmallVolume(VolumeCase):
         wait_until("the report", lambda: "full" in str(self.cluster.status()["health"]["problems"]), 30)
 
 
-@pytest.mark.extended
 class SharedVolume(VolumeCase):
     def test_inline_objects(self):
         """a volume that the catalogue has filled gets its space back"""

@@ -50,7 +50,7 @@ class Sweep(ClusterCase):
         wait_until("nothing comes or goes", is_steady, 180, 0.5)
         return seen[0]
 
-    @pytest.mark.core("garbage")
+    @pytest.mark.early
     def test_a_gateway_dies_in_mid_put(self):
         """what a killed gateway had written and not named goes; all that was acknowledged stays"""
         bucket = self.bucket()
@@ -122,7 +122,7 @@ class Sweep(ClusterCase):
         self.assertEqual(got == body, True)
 
 
-@pytest.mark.core("rollback")
+@pytest.mark.early
 class Brake(ClusterCase):
     # More than one batch of the sweep.
     KEYS = [f"k{number}" for number in range(1020)]

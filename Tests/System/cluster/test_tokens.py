@@ -121,7 +121,7 @@ class Tokens(JoiningCase):
         )
         self.refused(self.joining("storage", "s9", token), "was revoked")
 
-    @pytest.mark.core("access")
+    @pytest.mark.early
     def test_a_token_of_another_cluster_is_refused(self):
         """a token of another cluster is refused by the node before it says anything"""
         parts = self.token("storage").split(".")

@@ -6,7 +6,6 @@ import shutil
 import unittest
 from pathlib import Path
 
-import pytest
 from botocore.exceptions import ClientError
 
 import test_release_fixture
@@ -19,17 +18,13 @@ from test_recovery import BUCKET, offline
 from vault_case import KEY, VaultCase, VaultSteps
 from vault_server import VaultServer, least_policy, needs_vault
 
-pytestmark = pytest.mark.extended
 
-
-@pytest.mark.ci
 class Manual(unittest.TestCase):
     def test_policy(self):
         """the manual gives the policy that these tests use"""
         self.assertIn(least_policy(KEY), (Path(__file__).parents[3] / "docs/operate/vault.md").read_text())
 
 
-@pytest.mark.ci
 class Move(VaultCase):
     @classmethod
     def make_cluster(cls):
@@ -71,7 +66,6 @@ class Move(VaultCase):
         self.assert_readable({**objects, **load.written})
 
 
-@pytest.mark.ci
 class Restore(VaultCase):
     @classmethod
     def make_cluster(cls):

@@ -5,14 +5,10 @@ import json
 import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-import pytest
-
 from all_in_one import AllInOneCluster
 from cluster import wait_until
 from vault_case import VaultCase
 from vault_server import VaultServer
-
-pytestmark = pytest.mark.extended
 
 ACCOUNT = "system:serviceaccount:s3:dstorage"
 ROLE = {"token_policies": [VaultServer.POLICY], "token_no_default_policy": True}

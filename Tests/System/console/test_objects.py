@@ -10,7 +10,6 @@ import zlib
 from collections import Counter
 from urllib.parse import parse_qs, urlsplit
 
-import pytest
 from playwright.sync_api import expect
 
 from cluster import wait_until
@@ -212,7 +211,6 @@ class BrowseTests(ObjectsCase):
         expect(self.names).to_have_text(["logs-old", "stays"])
         self.assertEqual(self.keys(), ["logs-old", "stays"])
 
-    @pytest.mark.ci
     def test_hostile_names_and_content_are_only_text(self):
         markup = "<img src=x onerror=alert(1)>"
         shown_as = {

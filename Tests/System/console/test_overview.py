@@ -32,7 +32,6 @@ class Overview(ConsoleCase):
     def expect_healthy(self):
         expect(self.health).to_contain_text("The cluster is healthy", timeout=180_000)
 
-    @pytest.mark.ci
     def test_a_first_load_is_small(self):
         """compressed, from the sign-in form to the Overview"""
         if ASSETS:
@@ -46,7 +45,7 @@ class Overview(ConsoleCase):
         print("first load:", sum(sizes.values()), "bytes")
         self.assertLess(sum(sizes.values()), FIRST_LOAD_BYTES_MAX, sizes)
 
-    @pytest.mark.core("console")
+    @pytest.mark.early
     def test_a_healthy_cluster_shows_its_nodes_and_traffic(self):
         bucket = self.bucket()
         self.sign_in()
@@ -172,7 +171,6 @@ class OverviewOfOneContainer(SingleMachineCase):
     def make_cluster(cls):
         return AllInOneCluster("console-single")
 
-    @pytest.mark.ci
     def test_one_disk_has_no_redundancy(self):
         self.check_machine("1 machine · 1 disk", "No redundancy", ["Data directory"])
 

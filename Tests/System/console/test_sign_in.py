@@ -4,7 +4,6 @@ import datetime
 import re
 import time
 
-import pytest
 from playwright.sync_api import expect
 
 from cluster import wait_until
@@ -34,7 +33,6 @@ class SignIn(ConsoleCase):
         self.assert_accessible()
         self.assert_fits_phone()
 
-    @pytest.mark.ci
     def test_the_secret_is_neither_sent_nor_stored(self):
         requests = []
         self.page.on("request", lambda request: requests.append(request))

@@ -4,7 +4,6 @@ import json
 import time
 from datetime import datetime, timezone
 
-import pytest
 from playwright.sync_api import expect
 
 from cluster import Cluster
@@ -65,7 +64,6 @@ class Undo(FormCase):
         self.fill_dialog("Rewind", {"Rewind to": instant})
         self.submit()
 
-    @pytest.mark.ci
     def test_a_selection_and_a_folder_are_restored(self):
         self.put(MARKUP, "docs/a", "docs/b", "docs/kept", "other")
         self.put("docs/kept", body=b"new")
@@ -177,7 +175,6 @@ class Undo(FormCase):
         expect(self.main).to_contain_text("This bucket exists again")
         self.assertEqual(self.contents(), {"first": b"old"})
 
-    @pytest.mark.ci
     def test_a_failure_is_never_reported_as_done(self):
         """with responses that are made up, after a real plan"""
         self.put("a")

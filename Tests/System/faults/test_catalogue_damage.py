@@ -22,7 +22,7 @@ def range_file(node):
 
 
 class ThreeMachines(RotCase):
-    @pytest.mark.core("catalogue-damage")
+    @pytest.mark.early
     def test_a_leader_that_forgets_references_deletes_nothing(self):
         """The pages have valid checksums, so only a second replica can tell."""
         self.start(AllInOneCluster("witness", 3, METADATA_RANGES=1, SWEEP_AGE="4s"))
@@ -35,7 +35,6 @@ class ThreeMachines(RotCase):
         self.assertEqual(self.errors(), {})
         self.assertEqual(total(self.cluster, "dst_chunks_swept_total"), 0)
 
-    @pytest.mark.extended
     def test_a_damaged_log_is_replaced_while_the_node_serves(self):
         self.start(AllInOneCluster("log", 3, METADATA_RANGES=1))
         self.write(10)
@@ -58,7 +57,7 @@ class OneMachine(RotCase):
         path = range_file(self.node)
         zero_page(path, leaf_pages(path, table)[0])
 
-    @pytest.mark.core("catalogue-damage")
+    @pytest.mark.early
     def test_a_zeroed_page_is_rebuilt_from_owner_records(self):
         self.write(40, sizes=[20_000])
         self.empty_log()
@@ -73,7 +72,6 @@ class OneMachine(RotCase):
         self.assertEqual(self.errors(), {})
         self.assertTrue(list(self.node.data.glob("coordinator/damaged-*/range-*.sqlite")))
 
-    @pytest.mark.extended
     def test_inline_bodies_come_from_a_backup_or_are_named(self):
         backups = str(self.cluster.directory / "backups")
         self.write(10, sizes=[1500])
@@ -91,7 +89,6 @@ class OneMachine(RotCase):
             del self.objects[name]
         self.assertEqual(self.errors(), {})
 
-    @pytest.mark.extended
     def test_lost_tags_need_consent(self):
         self.write(1)
         self.empty_log()
@@ -101,7 +98,6 @@ class OneMachine(RotCase):
         self.recover("--accept-loss")
         self.assertEqual(self.s3.get_object_tagging(Bucket="plain", Key="tagged")["TagSet"][0]["Value"], "secret")
 
-    @pytest.mark.extended
     def test_a_short_history_and_a_flipped_bit_lose_nothing(self):
         self.write(10)
         self.zero("heads")
@@ -114,7 +110,6 @@ class OneMachine(RotCase):
         self.assertIn("nothing is lost", self.recover())
         self.assertEqual(self.errors(), {})
 
-    @pytest.mark.extended
     def test_the_scrub_finds_damage_in_unused_pages(self):
         self.write(10)
         for path, table in ((self.node.data / "storage/chunks/index.sqlite", "chunks"), (range_file(self.node), "uploads")):

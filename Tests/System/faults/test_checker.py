@@ -4,13 +4,9 @@ import random
 import unittest
 from unittest import mock
 
-import pytest
-
 import linearizable
 from history import ABSENT, FAIL, OK, UNKNOWN, Operation
 from linearizable import check
-
-pytestmark = pytest.mark.cpu
 
 
 def put(value, began, ended, answer=OK, **more):

@@ -28,7 +28,7 @@ class DamageCase(DiskCase):
 
 
 class RunningNodes(DamageCase):
-    @pytest.mark.core("corruption")
+    @pytest.mark.early
     def test_segments_that_are_unlinked_or_cut_under_writes(self):
         unlinked, cut, _ = self.storage
         segments(unlinked)[0].unlink()
@@ -107,7 +107,7 @@ class OnlyCopy(OwnClusterCase):
                 self.assertGreaterEqual(error.response["ResponseMetadata"]["HTTPStatusCode"], 500)
         return found
 
-    @pytest.mark.core("single-node")
+    @pytest.mark.early
     def test_a_segment_that_is_whole_again_gives_its_chunks_back(self):
         """as when the node is started twice on a copy of its directory that is still in progress"""
         self.cluster = AllInOneCluster("segment", GARBAGE_GRACE="1s").start()

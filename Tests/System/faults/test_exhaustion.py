@@ -12,7 +12,6 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import pytest
 from botocore.exceptions import ClientError
 
 from cluster import Cluster, http_get, wait_until
@@ -71,7 +70,6 @@ class LoneNode(unittest.TestCase):
         self.start_with_full_log()
         self.assertEqual(self.node.terminate(), 0)
 
-    @pytest.mark.extended
     def test_dropped_lines_are_reported(self):
         node, pipe = self.node, self.start_with_full_log()
 

@@ -106,7 +106,7 @@ class Faults(ClusterCase):
         got = self.cluster.s3().get_object(Bucket=bucket, Key="begun")["Body"].read()
         self.assertEqual(got == body, True)
 
-    @pytest.mark.core("durability")
+    @pytest.mark.early
     def test_everything_dies_at_once(self):
         """all ten processes are killed during writes, twice: what was acknowledged is there"""
         bucket = self.bucket()
@@ -157,7 +157,7 @@ class Faults(ClusterCase):
         leader.start()
         wait_until("it is up again", lambda: state(leader.name) == "up", 30)
 
-    @pytest.mark.core("consistency")
+    @pytest.mark.early
     def test_a_paused_leader_does_not_lie(self):
         """a leader that was stopped for a while does not serve old data afterwards"""
         bucket = self.bucket()
@@ -221,7 +221,7 @@ class Formation(unittest.TestCase):
             node.environment["SEED_NODES"] += ",no-such-host.invalid:9000"
         cluster.start()
 
-    @pytest.mark.core("consensus")
+    @pytest.mark.early
     def test_a_foreign_cluster_is_refused(self):
         """a node with another secret is not let in, and the cluster goes on"""
         cluster = self.cluster("foreign", storage=3, gateways=1)
@@ -233,7 +233,6 @@ class Formation(unittest.TestCase):
         self.assertNotIn("s9", labels)
         stranger.kill()
 
-    @pytest.mark.extended
     def test_a_node_joins_and_one_is_lost(self):
         """a node that joins gets its share; a lost one's copies are made again"""
         cluster = self.cluster("moves", storage=3, gateways=1, REPAIR_DELAY="10s")

@@ -1,14 +1,10 @@
 """What a storage node does for its own fragments, and what that costs."""
 
-import pytest
-
 from cluster import http_get, wait_until
 from content import MIB
 from disk_case import metric, segments
 from erasure_case import ErasureCase
 from fragments import WAIT_SECONDS, wait_for_fragments
-
-pytestmark = pytest.mark.extended
 
 STORED, RECONSTRUCTED = "dst_fragments_stored", "dst_repair_reconstructed_fragments_total"
 

@@ -11,7 +11,6 @@ import unittest
 from collections import Counter
 from pathlib import Path
 
-import pytest
 from botocore.exceptions import ClientError
 
 from cluster import DSTNODE, Cluster, wait_until
@@ -261,7 +260,6 @@ class FsckSingleCopy(FsckCase):
         wait_until("no copy", lambda: damage() == dict.fromkeys(gone, "noCopy"), 90, 0.5)
 
 
-@pytest.mark.extended
 class FsckUnderLoad(FsckCase):
     @classmethod
     def make_cluster(cls):
@@ -295,7 +293,6 @@ class FsckUnderLoad(FsckCase):
             self.fsck("--deep")
 
 
-@pytest.mark.extended
 class FsckRandomDamage(FsckCase):
     @classmethod
     def make_cluster(cls):

@@ -3,8 +3,6 @@
 import os
 import subprocess
 
-import pytest
-
 from all_in_one import AllInOneCluster
 from cluster import wait_until
 from test_disks import FOUR, DisksCase
@@ -27,7 +25,6 @@ class FullDisks(DisksCase):
                     subprocess.run(["dd", "if=/dev/zero", f"bs={size}"], stdout=file, stderr=subprocess.DEVNULL, check=False)
 
 
-@pytest.mark.extended
 class Restarts(FullDisks):
     # The largest disk and DATA_PATH hold a majority of the catalogue replicas.
     sizes = (2000, 300, 300, 300)
@@ -51,7 +48,6 @@ class Restarts(FullDisks):
         self.read()
 
 
-@pytest.mark.extended
 class SmallBlocks(FullDisks):
     sizes = (2000, 2000, 2000, 300)
     ext4 = ("d4",)
@@ -73,7 +69,6 @@ class SmallBlocks(FullDisks):
         self.read()
 
 
-@pytest.mark.extended
 class SmallDisk(FullDisks):
     sizes = (2000, 2000, 2000, 300)
 

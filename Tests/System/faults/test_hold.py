@@ -139,7 +139,7 @@ class Hold(HoldCase):
         self.assertIn("not salvaged", self.dstnode("hold", "release"))
         self.wait_status(0, "all is well")
 
-    @pytest.mark.core("hold", "rollback")
+    @pytest.mark.early
     def test_survivor_absent(self):
         """two restored coordinators are refused without the third, until the rollback is accepted"""
         survivor, *restored = self.coordinators

@@ -4,14 +4,10 @@ import contextlib
 import fcntl
 import signal
 
-import pytest
-
 from cluster import Cluster, wait_until
 from cluster_case import OwnClusterCase
 from content import MIB, content
 from slow_nodes import wait_for_health
-
-pytestmark = pytest.mark.extended
 
 
 @contextlib.contextmanager

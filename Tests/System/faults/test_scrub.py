@@ -13,7 +13,7 @@ from disk_case import DiskCase, chunk_offsets, corrupt, metric
 class Requested(DiskCase):
     settings: ClassVar = {"SCRUB_INTERVAL": "off"}
 
-    @pytest.mark.core("corruption")
+    @pytest.mark.early
     def test_a_corrupt_copy_is_replaced(self):
         corrupt(self.storage[1], min(chunk_offsets(self.storage[1])))
         requested = time.time()

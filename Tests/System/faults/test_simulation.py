@@ -8,11 +8,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-import pytest
-
 from cluster import DSTNODE, wait_until
-
-pytestmark = pytest.mark.cpu
 
 
 class Simulation(unittest.TestCase):
@@ -42,7 +38,7 @@ class Simulation(unittest.TestCase):
             self.assertEqual(played.returncode, 0, played.stderr)
 
     def test_growth_under_faults(self):
-        """the replication factor rises under faults; the tiers' first seeds do not reach this scenario"""
+        """the replication factor rises under faults"""
         played = self.simulate("--scenario", "growth", "--seeds", 2, "--seconds", 30)
         self.assertEqual(played.returncode, 0, played.stderr)
 

@@ -14,8 +14,6 @@ from frozen_threads import FrozenThreads
 from slow_nodes import slow_disk, wait_for_health, with_slow_disks
 from test_stalls import RANGES, led_by
 
-pytestmark = pytest.mark.extended
-
 
 @contextlib.contextmanager
 def slow_disks(nodes, milliseconds):
@@ -51,7 +49,7 @@ class ThreeCoordinators(SlowCase):
         settings = {"REPLICATION_FACTOR": 1, "METADATA_RANGES": 1}
         return with_slow_disks(Cluster("slow-syncs", storage=1, gateways=1, **settings))
 
-    @pytest.mark.core("slow-disks")
+    @pytest.mark.early
     def test_failover(self):
         leader = self.cluster.leader()
         others = [node for node in self.cluster.of("coordinator") if node is not leader]
@@ -132,7 +130,6 @@ class SingleNode(SlowCase):
         with slow_disks(self.cluster.nodes, 5500):
             wait_until("a write", self.writes, 40, pause=6)
 
-    @pytest.mark.ci
     def test_a_hung_disk_fails_readiness(self):
         node = self.cluster.node("n1")
         with slow_disk(node):

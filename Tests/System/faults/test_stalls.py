@@ -4,7 +4,6 @@ import re
 import time
 import uuid
 
-import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
 from cluster import Cluster, http_get, wait_until
@@ -12,8 +11,6 @@ from cluster_case import ClusterCase
 from frozen_threads import FrozenThreads
 from slow_nodes import slow_disk, with_slow_disks
 from test_exhaustion import no_descriptors
-
-pytestmark = pytest.mark.extended
 
 RANGES = {"system", "range-1"}
 # libdispatch names its workers after their queue.
@@ -73,7 +70,6 @@ class StallCase(ClusterCase):
 
 
 class StalledLeader(StallCase):
-    @pytest.mark.ci
     def test_concurrency_pool(self):
         self.check(POOL)
 

@@ -2,14 +2,10 @@
 
 import time
 
-import pytest
-
 from all_in_one import AllInOneCluster
 from cluster import wait_until
 from cluster_case import ClusterCase
 from slow_nodes import wait_for_health
-
-pytestmark = pytest.mark.extended
 
 # Less than the election timeout of 1 s, so that no follower campaigns, but more than half of it.
 PERIOD_SECONDS = 0.6

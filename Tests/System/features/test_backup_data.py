@@ -134,7 +134,6 @@ class ScheduledDataTests(DataCase):
         self.assertEqual(json.loads(self.verify(self.target, "--id", manual, "--json"))["dataBytes"], SIZE)
 
 
-@pytest.mark.extended
 class ManyChunksTests(DataCase):
     @classmethod
     def make_cluster(cls):

@@ -26,8 +26,6 @@ from source_stores import MinIO, needs_sources
 from targets import add_target, delivery_status, run, subscribe, wait_drained
 from vault_server import VaultServer, needs_vault
 
-pytestmark = pytest.mark.extended
-
 SETTINGS = {"SSE_C_ALLOW_HTTP": "true", "METADATA_RANGES": 2, "GARBAGE_GRACE": "1s"}
 RULES = {"Rules": [{"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "tmp/"}, "Expiration": {"Days": 30}}]}
 GETTERS = (
@@ -221,7 +219,7 @@ class WholeCluster(RestoreCase):
         self.assertTrue(report(new, "fsck", "--deep")["isClean"])
         return " ".join(result["notes"])
 
-    @pytest.mark.core("backup")
+    @pytest.mark.early
     def test_onto_one_node(self):
         self.assertIn("3+2 does not fit", self.restore_onto(self.single()))
 
@@ -241,7 +239,6 @@ class WholeCluster(RestoreCase):
 
 
 class OneBucket(RestoreCase):
-    @pytest.mark.ci
     def test_into_its_own_cluster_and_another(self):
         old = self.single(**self.key)
         run(old, "user", "create", "alice")
@@ -400,7 +397,7 @@ class Continuity(RestoreCase):
         (self.target / name).write_text(json.dumps(declared))
         return str(self.target / name)
 
-    @pytest.mark.core("user-delete")
+    @pytest.mark.early
     def test_revocations_and_sequencers_outlast_two_restores(self):
         file = self.provision_file(
             "all.json", keys=[{"access_key": name, "secret": "a-provisioned-secret"} for name in ("leaked", "kept")],

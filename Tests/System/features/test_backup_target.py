@@ -112,7 +112,7 @@ class TargetCase(DataCase):
         return mounts
 
 
-@pytest.mark.core("prune")
+@pytest.mark.early
 class AbsentTarget(TargetCase):
     @classmethod
     def make_cluster(cls):

@@ -19,8 +19,6 @@ from replication_case import OFF, ON, ReplicationCase, configure, rule, versione
 from source_stores import MinIO, SeaweedFS, SourceProxy
 from vault_server import VaultServer, needs_vault
 
-pytestmark = pytest.mark.extended
-
 GUIDE = Path(__file__).parents[3] / "docs/objects/replication.md"
 TAGS = {"TagSet": [{"Key": "stage", "Value": "a b+c"}]}
 
@@ -33,7 +31,6 @@ def keys(s3, bucket):
     return [entry["Key"] for entry in version_listing(s3, bucket)]
 
 
-@pytest.mark.ci
 class Basics(ReplicationCase):
     def test_configuration(self):
         self.s3.create_bucket(Bucket=self.name)
@@ -146,7 +143,7 @@ class Basics(ReplicationCase):
         self.assertEqual(keys(self.remote, copy), ["logs/deleted", "logs/deleted", "logs/kept", "tagged"])
         self.assertEqual((self.status(old), self.status(other)), (None, None))
 
-    @pytest.mark.core("clear")
+    @pytest.mark.early
     def test_a_refused_object_does_not_stop_the_rest(self):
         self.create()
         self.replicate()

@@ -2,14 +2,10 @@
 
 import datetime
 
-import pytest
-
 from cluster import http_get, wait_until
 from content import MIB, content
 from erasure_case import BUCKET, CHUNK, CUSTOMER_KEY, ErasureCase
 from fragments import WAIT_SECONDS, inspect, set_profile
-
-pytestmark = pytest.mark.extended
 
 LOCKED = {"Bucket": "locked"}
 PROFILES = {0: "off", 2: "3+2", 3: "4+2"}

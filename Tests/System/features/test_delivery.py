@@ -5,14 +5,10 @@ import json
 import shutil
 import unittest
 
-import pytest
-
 from cluster import Cluster, s3_client, wait_until
 from event_receivers import Webhook
 from targets import add_target, delivery_status, run, subscribe, wait_drained
 from test_recovery import offline
-
-pytestmark = pytest.mark.extended
 
 
 def key_of(event):
@@ -54,7 +50,6 @@ class Delivery(unittest.TestCase):
         self.use_gateway(1 - self.cluster.of("gateway").index(holder))
         return holder
 
-    @pytest.mark.ci
     def test_a_stopping_gateway_releases_its_lease(self):
         holder = self.failing_holder("a")
         self.assertEqual(holder.terminate(), 0)
@@ -108,7 +103,6 @@ class Delivery(unittest.TestCase):
         run(self.cluster, "notification", "retry", "photos")
         self.wait_for_event("bad")
 
-    @pytest.mark.ci
     def test_sequences_that_a_restore_repeats_are_delivered(self):
         coordinator, backups = self.cluster.node("c1"), self.cluster.directory / "backups"
         self.hook.status = lambda event: 503 if key_of(event) == "queued" else 200

@@ -16,8 +16,6 @@ from event_case import EventCase, key_of
 from event_receivers import Kafka, Nats, Redis, Webhook
 from targets import wait_drained
 
-pytestmark = pytest.mark.extended
-
 
 class Changes:
     """Threads that overwrite and delete keys of their own. `acked`: (key, version id), in order for a key."""
@@ -58,7 +56,7 @@ def by_key(pairs):
     return grouped
 
 
-@pytest.mark.core("delivery")
+@pytest.mark.early
 class Faults(EventCase):
     @classmethod
     def make_cluster(cls):

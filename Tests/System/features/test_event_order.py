@@ -1,14 +1,11 @@
 """A receiver that follows both sites of a failover sees each key's sequencer rise."""
 
-import pytest
-
 from cluster import clock_ahead
 from event_receivers import Webhook
 from targets import add_target, subscribe, wait_drained
 from test_two_sites import SitesCase
 
 
-@pytest.mark.extended
 class Failover(SitesCase):
     def test_with_a_clock_that_is_ahead(self):
         node = self.east.nodes[0]

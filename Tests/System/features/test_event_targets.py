@@ -7,8 +7,6 @@ import ssl
 import threading
 from contextlib import suppress
 
-import pytest
-
 from all_in_one import AllInOneCluster
 from certificates import Authority
 from cluster import wait_until
@@ -18,8 +16,6 @@ from kafka_scram import ScramListeners
 from nats_keys import NKey, operator_mode
 from ports import free_ports
 from targets import wait_drained
-
-pytestmark = pytest.mark.extended
 
 ODD_KEY = 'ü "a"\r\nPING\r\n+ b'
 PASSWORD = 'correct "horse" battery'
@@ -59,7 +55,6 @@ class TargetCase(EventCase):
         self.assertEqual({key_of(event) for event in receiver.wait_for(1)}, {"next"})
 
 
-@pytest.mark.ci
 class Protocols(TargetCase):
     def test_webhook(self):
         webhook = self.started(Webhook(self.authority.issue()))
@@ -180,7 +175,6 @@ class Details(TargetCase):
         sasl = {"user": "dst", "sasl-mechanism": "scram-sha-512"}
         self.assert_probe_fails("required by mechanism SCRAM-SHA-512", kafka, options=sasl, secrets=WRONG)
 
-    @pytest.mark.ci
     def test_kafka_gets_the_whole_client_chain(self):
         kafka = self.started(Kafka())
         issued = Authority(self.cluster.directory / "intermediate-ca", self.authority).issue(usage="clientAuth")
@@ -188,7 +182,6 @@ class Details(TargetCase):
         identity = {"client-certificate": issued.chain.read_text(), "client-key": issued.key.read_text()}
         self.add(kafka, *self.trusting, url=url, secrets=identity)
 
-    @pytest.mark.ci
     def test_kafka_4_accepts_scram_or_the_error_names_the_library(self):
         kafka = self.started(Kafka())
         login = {"options": {"user": "dst", "sasl-mechanism": "scram-sha-512"}, "secrets": {"password": PASSWORD}}

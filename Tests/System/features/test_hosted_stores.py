@@ -3,8 +3,6 @@
 import gzip
 from datetime import datetime
 
-import pytest
-
 from bucket_record import version_listing
 from hosted_stores import BUCKET, R2, CloudStorage, moment
 from migration_case import MigrationCase, put_parts
@@ -43,7 +41,6 @@ class FromR2(Compressed, MigrationCase):
     make_source = R2
 
 
-@pytest.mark.extended
 class FromCloudStorage(Compressed, MigrationCase):
     make_source = CloudStorage
 

@@ -8,8 +8,6 @@ import time
 import unittest
 from contextlib import ExitStack
 
-import pytest
-
 from cluster import DSTNODE, Cluster, plain_environment, wait_until
 from large_bucket import LargeBucket
 from raw_s3 import RawS3
@@ -104,7 +102,6 @@ class IncrementalBackups(LargeRangeCase):
         self.assertIn("cannot use", run(self.cluster, "backup", "list", self.target, code=1).stderr)
 
 
-@pytest.mark.extended
 class Resumption(LargeRangeCase):
     def test_fsck_continues_after_a_restart_of_all_coordinators(self):
         self.start(1_500_000, period=3, coordinators=3, capacity="16GiB")

@@ -4,8 +4,6 @@ import http.client
 import json
 import time
 
-import pytest
-
 from access_case import policy, statement
 from cluster import wait_until
 from notification_case import NotificationCase, needs_mc, summary
@@ -132,7 +130,6 @@ class Listen(ListenCase):
         wait_until("mc deletes its copy", lambda: not (mirror / "a/b c").exists())
 
 
-@pytest.mark.extended
 class ListenFaults(ListenCase):
     coordinators = 3
 

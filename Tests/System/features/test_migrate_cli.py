@@ -6,8 +6,6 @@ import pty
 import subprocess
 import termios
 
-import pytest
-
 from cluster import DSTNODE, wait_until
 from iam_case import aws_client, create_user
 from migration_case import MigrationCase
@@ -90,7 +88,6 @@ class MigrateCommand(MigrationCase):
         self.assertIn("next: keep the source", done.stdout)
         self.migrate("status", "--wait", code=2)
 
-    @pytest.mark.extended
     def test_a_wait_ends_at_a_pause_or_its_timeout(self):
         stall = self.proxy.stall(f"GET /{self.name}/object")
         self.assertIn("waits again", self.begin("--wait", "--timeout", "1s", "--rate", "5MiB", code=1).stderr)
@@ -101,7 +98,6 @@ class MigrateCommand(MigrationCase):
         self.assertIn("rate unlimited, concurrency 3", self.migrate("resume", "--rate", "unlimited").stdout)
         self.assertIn("next: switch the clients", self.migrate("status", "--wait").stdout)
 
-    @pytest.mark.extended
     def test_a_wait_outlasts_the_source_and_the_gateway(self):
         self.begin("--wait")
         outage = self.proxy.fail("")
@@ -117,7 +113,6 @@ class MigrateCommand(MigrationCase):
         rewritten = [line.decode() for line in output.split(b"\r\x1b[K") if b"\n" not in line]
         self.assertEqual(max(map(len, rewritten)), 39)
 
-    @pytest.mark.extended
     def test_a_revoked_key_fails_the_finish_with_its_remedy(self):
         self.begin("--wait")
         self.proxy.fail("", 403, "InvalidAccessKeyId")
@@ -125,7 +120,6 @@ class MigrateCommand(MigrationCase):
         self.assertRegex(output, "next: .*replaces the source's key")
         self.assertNotIn("--accept-failures", output)
 
-    @pytest.mark.extended
     def test_cancel_needs_a_confirmation(self):
         self.begin()
         self.assertIn("--yes", self.migrate("cancel", code=1).stderr)

@@ -7,16 +7,12 @@ import urllib.error
 import urllib.request
 from datetime import datetime, timedelta, timezone
 
-import pytest
-
 from all_in_one import AllInOneCluster
 from cluster import wait_until
 from migration_case import MigrationCase, put_parts
 from minio_sample import fill_history, fill_locked, fill_plain
 from raw_s3 import RawS3
 from source_stores import Garage, MinIO, SeaweedFS, SourceProxy
-
-pytestmark = pytest.mark.extended
 
 CORS = [{"AllowedOrigins": ["https://app.example"], "AllowedMethods": ["GET", "PUT"], "MaxAgeSeconds": 60}]
 RULE = {"ID": "logs", "Status": "Enabled", "Filter": {"Prefix": "logs/"}, "Expiration": {"Days": 30}}
@@ -63,7 +59,6 @@ class ChecksCase(MigrationCase):
         return proxy
 
 
-@pytest.mark.ci
 class MigrationChecks(ChecksCase):
     def test_settings_follow_the_source_until_a_client_changes_them(self):
         bucket = self.source_bucket("settings", locked=True)
@@ -157,7 +152,6 @@ class MigrationChecks(ChecksCase):
         self.assertIn("5 differences", text)
 
 
-@pytest.mark.ci
 class SpaceAfterStart(unittest.TestCase):
     def first_estimate(self, cluster):
         demand = dict.fromkeys(("objects", "bytes", "inlineBytes", "replicatedBytes"), 1)

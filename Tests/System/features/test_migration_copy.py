@@ -6,8 +6,6 @@ import json
 import os
 import zlib
 
-import pytest
-
 from all_in_one import AllInOneCluster
 from bucket_record import object_listing, record
 from cluster import Cluster, wait_until
@@ -15,8 +13,6 @@ from migration_case import MigrationCase, put_parts
 from source_stores import Garage, MinIO, SeaweedFS, SourceProxy
 from synthetic_source import SyntheticSource
 from vault_server import VaultServer, needs_vault
-
-pytestmark = pytest.mark.extended
 
 MIB = 1 << 20
 PARTS = [os.urandom(5 * MIB + 1), os.urandom(1000)]
@@ -39,7 +35,6 @@ class CopyCase(MigrationCase):
         return [entry["Key"] for entry in object_listing(self.new, bucket)]
 
 
-@pytest.mark.ci
 class Passes(CopyCase):
     def test_later_passes_download_only_changes(self):
         bucket, proxy = self.source_bucket(versioned=True), self.proxied()

@@ -15,8 +15,6 @@ from content import MIB
 from migration_case import MigrationCase
 from source_proxy import SourceProxy
 
-pytestmark = pytest.mark.extended
-
 EXPIRED = {"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "old"}, "Expiration": {"Days": 1}}
 
 
@@ -44,7 +42,6 @@ class JobCase(MigrationCase):
             self.assert_same(bucket)
 
 
-@pytest.mark.ci
 class Phases(JobCase):
     def test_a_refused_start_changes_nothing(self):
         good, taken = self.filled("good"), self.filled("taken")
@@ -254,7 +251,6 @@ class Gateways(JobCase):
 
 
 class Restore(JobCase):
-    @pytest.mark.ci
     def test_a_backup_with_data_warns_until_the_migration_is_finished(self):
         def back_up():
             done = self.cluster.dstnode("backup", "create", "--with-data", "--to", self.cluster.directory / "complete")

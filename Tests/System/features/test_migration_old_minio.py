@@ -34,7 +34,7 @@ class OldRelease(ClusterCase):
         self.migrate("finish")
         self.assertEqual(contents(self.cluster.s3(), self.source.bucket), {key: key.encode() for key in keys})
 
-    @pytest.mark.core("migrate")
+    @pytest.mark.early
     def test_markers_are_plain_text(self):
         self.start()
         self.assertEqual(self.migrate("verify", "--deep", "--json")["versions"], len(KEYS))

@@ -18,8 +18,6 @@ from source_stores import MinIO, SourceProxy
 from targets import add_target, run, wait_drained
 from vault_server import VaultServer, needs_vault
 
-pytestmark = pytest.mark.extended
-
 TAGS = {"TagSet": [{"Key": "kept", "Value": "yes"}]}
 RULE = {"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "tmp/"}, "Expiration": {"Days": 30}}
 
@@ -265,7 +263,6 @@ class TakenUpAgain(SafetyCase):
         self.assertEqual(contents(self.new, bucket), expected)
         self.assertEqual(self.new.get_object_tagging(Bucket=bucket, Key="tagged")["TagSet"], TAGS["TagSet"])
 
-    @pytest.mark.ci
     def test_after_cancel(self):
         bucket, expected = self.changed()
         self.migrate("cancel", "--yes")

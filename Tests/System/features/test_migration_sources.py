@@ -6,14 +6,10 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 
-import pytest
-
 from all_in_one import AllInOneCluster
 from bucket_record import differences, object_listing, record, version_listing
 from migration_case import MigrationCase, put_parts
 from source_stores import Garage, MinIO, SeaweedFS, SourceProxy
-
-pytestmark = pytest.mark.extended
 
 # Their order by bytes differs from their order by directories.
 NESTED = ["a/b", "a/c/d", "a/c.e", "a.b", "a-/x", "a0", "c/", "c/d", "c.d", ".hidden", *(f"a-{n}" for n in range(12))]
@@ -132,7 +128,6 @@ class FromGarage(PlainBucket, Listings, SourceCase):
         self.migrate("finish")
         self.assert_same(bucket, versions=False, ignore=["content-type"])
 
-    @pytest.mark.ci
     def test_plain_bucket(self):
         super().test_plain_bucket()
 
@@ -155,7 +150,6 @@ class FromSeaweedFS(PlainBucket, Listings, SourceCase):
         # SeaweedFS lists the first three differently, and gives each part the whole size. Headers are compared.
         self.assert_same(bucket, ignore=["IsLatest", "ETag", "LastModified", "parts"])
 
-    @pytest.mark.ci
     def test_plain_bucket(self):
         super().test_plain_bucket()
 
@@ -200,7 +194,6 @@ class FromMinIO(PlainBucket, Listings, SourceCase):
         self.migrate("finish")
         self.assert_same(plain)
 
-    @pytest.mark.ci
     def test_wrong_urls(self):
         self.assert_refusal("MinIO's console", url=self.source.console_url)
         self.assert_refusal("use http://", url=f"https://{self.source.address}")
@@ -215,7 +208,6 @@ class FromMinIO(PlainBucket, Listings, SourceCase):
             self.cluster.s3(attempts=1).head_object(Bucket=bucket, Key="key")
         self.assertEqual(proxy.matching("/key"), [f"HEAD /{bucket}/key"])
 
-    @pytest.mark.ci
     def test_short_pages(self):
         super().test_short_pages()
 

@@ -79,7 +79,7 @@ class CopyFirst(GuideCase):
         self.assertEqual(http_get(self.cluster.nodes[0].address, "/photos/added"), (200, "new"))
 
 
-@pytest.mark.core("migrate-rollback")
+@pytest.mark.early
 class SwitchFirst(GuideCase):
     def test_a_rollback_keeps_what_clients_changed(self):
         self.follow(*SWITCH_FIRST[:-1])

@@ -8,7 +8,6 @@ import subprocess
 import urllib.error
 import urllib.request
 
-import pytest
 from botocore.exceptions import ClientError
 from minio import MinioAdmin
 from minio.credentials import StaticProvider
@@ -82,7 +81,6 @@ class Operations(OperationsCase):
         self.assertIn("is ready", self.mc("ready s"))
         self.assertEqual(self.mc("ping --distributed --count 1 s").count("status=ok"), 4)
 
-    @pytest.mark.extended
     def test_nodes_that_are_down(self):
         def states():
             return {one["endpoint"]: one["state"] for one in json.loads(self.sdk().info())["servers"]}
@@ -180,7 +178,6 @@ class Operations(OperationsCase):
         self.assertEqual(scrape(self.cluster.endpoint, CLUSTER_METRICS), (200, "data"))
         self.assertIn("minio_cluster", scrape(self.cluster.endpoint, CLUSTER_METRICS, signed_token(self.root))[1])
 
-    @pytest.mark.extended
     def test_metrics_settings(self):
         secret = "a-long-token-for-the-metrics"
         public, jwt = ({"MINIO_PROMETHEUS_AUTH_TYPE": kind} for kind in ("public", "jwt"))
@@ -249,7 +246,6 @@ class Operations(OperationsCase):
         self.mc(f"replicate rm s/{self.name} --all --force")
         targets.run(self.cluster, "target", "remove", self.target_list()[0]["name"])
 
-    @pytest.mark.extended
     def test_minio_cannot_add_this_cluster_as_a_target(self):
         store = MinIO()
         self.addCleanup(store.close)
@@ -265,13 +261,11 @@ class Operations(OperationsCase):
                 client.kill()
         self.assertRaisesRegex(ClientError, "NotFound", store.client().get_bucket_replication, Bucket=source)
 
-    @pytest.mark.extended
     def test_replicate_to_minio(self):
         store = MinIO()
         self.addCleanup(store.close)
         self.replicate_to(store.start().client(), store.url, (store.access_key, store.secret_key))
 
-    @pytest.mark.extended
     def test_replicate_to_dstorage(self):
         peer = AllInOneCluster("peer")
         self.addCleanup(peer.close)

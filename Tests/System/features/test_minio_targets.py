@@ -58,7 +58,7 @@ class Variables(unittest.TestCase):
         return cluster.start()
 
     @needs_sources
-    @pytest.mark.core("delivery")
+    @pytest.mark.early
     def test_consumers_get_what_minio_sends(self):
         hook, redis, nats = (self.enterContext(receiver()) for receiver in (Webhook, Redis, Nats))
         address = f"127.0.0.1:{redis.port}"

@@ -6,7 +6,6 @@ import json
 import random
 import shutil
 
-import pytest
 from botocore.exceptions import ClientError
 
 import minio_sample as sample
@@ -103,7 +102,6 @@ class VolumeTests(TakeoverCase):
         self.assertIn(b"PartIdx", self.files(f"data*/{bucket}/large.txt/xl.meta")[0].read_bytes())
         return bodies | {"parts.txt": b"".join(parts)}
 
-    @pytest.mark.extended
     def test_one_drive(self):
         def settings(s3):
             return [
@@ -122,7 +120,6 @@ class VolumeTests(TakeoverCase):
         self.assert_served_and_copied(records)
         self.assertEqual(settings(self.new), expected)
 
-    @pytest.mark.extended
     def test_two_sets_with_an_empty_drive_each(self):
         self.start_minio("{1...10}", MINIO_ERASURE_SET_DRIVE_COUNT="5")
         records = self.fill_sample()
@@ -145,7 +142,6 @@ class VolumeTests(TakeoverCase):
         self.assert_ranges("secret", bodies)
         self.assert_served_and_copied(records)
 
-    @pytest.mark.extended
     def test_compression_alone_and_with_sse_kms(self):
         self.start_minio(**COMPRESSION, **STATIC_KEY)
         context = base64.b64encode(b'{"z":"1","a":"<2>"}').decode()
@@ -157,7 +153,6 @@ class VolumeTests(TakeoverCase):
             self.assert_ranges(bucket, bodies)
         self.assert_served_and_copied(records)
 
-    @pytest.mark.extended
     def test_etags_that_are_not_digests(self):
         self.minio.command.insert(2, "--no-compat")
         self.fill(first={"whole": b"x"})
@@ -186,7 +181,6 @@ class VolumeTests(TakeoverCase):
         self.migrate("status", "--wait")
         self.assertTrue(contents(self.new, "first") == bodies)
 
-    @pytest.mark.extended
     def test_intact_shards_of_another_object_fail_the_etag(self):
         self.fill(first={})
         for key in "ab":
@@ -197,7 +191,6 @@ class VolumeTests(TakeoverCase):
         self.assertEqual(self.failures(), {"first/b"})
         self.assertIn("do not match its ETag", self.migrate("failures"))
 
-    @pytest.mark.extended
     def test_encrypted_identities_keep_their_rights(self):
         def rights(client):
             def allows(key, operation):
@@ -226,7 +219,6 @@ class VolumeTests(TakeoverCase):
         self.take_over(**STATIC_KEY)
         self.assertEqual(rights(lambda *key: s3_client(self.cluster.endpoints[0], *key)), expected)
 
-    @pytest.mark.extended
     def test_unreadable_objects_are_listed_and_fail(self):
         self.minio = MinIO(https=True, kms=True)
         self.addCleanup(self.minio.close)
@@ -249,7 +241,6 @@ class VolumeTests(TakeoverCase):
         for key in unreadable:
             self.assertGreaterEqual(self.error(self.new.get_object, Bucket="first", Key=key), 500, key)
 
-    @pytest.mark.extended
     def test_copies_outlive_later_damage_to_their_metadata(self):
         self.fill(first={"blocker": b"x"})
         sample.set_versioning(self.old, "first", "Enabled")
@@ -263,7 +254,6 @@ class VolumeTests(TakeoverCase):
         self.migrate("finish", "--accept-failures")
         self.assertEqual(self.new.get_object(Bucket="first", Key="k", VersionId=version)["Body"].read(), b"copied")
 
-    @pytest.mark.extended
     def test_an_overwrite_does_not_settle_unknown_versions(self):
         self.fill(first={})
         sample.set_versioning(self.old, "first", "Enabled")
@@ -278,7 +268,6 @@ class VolumeTests(TakeoverCase):
         self.assertIn("metadata cannot be read", self.migrate("reclaim", "--yes", "--wait", "--accept-failures", code=2))
         self.assertEqual(len(self.files("data/first/k/*/part.1")), 1)
 
-    @pytest.mark.extended
     def test_stored_restrictions_are_not_dropped(self):
         def assert_refused(setting):
             self.minio.kill()

@@ -8,7 +8,6 @@ from contextlib import closing
 from datetime import datetime, timedelta, timezone
 from http.client import HTTPConnection
 
-import pytest
 from botocore.exceptions import ClientError
 
 from all_in_one import AllInOneCluster
@@ -16,8 +15,6 @@ from bucket_record import differences, object_listing, record, version_listing
 from cluster import wait_until
 from migration_case import MigrationCase, put_parts
 from source_proxy import SourceProxy
-
-pytestmark = pytest.mark.extended
 
 TAGS = {"TagSet": [{"Key": "public", "Value": "yes"}]}
 
@@ -59,7 +56,6 @@ class PausedMigration(MigrationCase):
             return response.status, response.read()
 
 
-@pytest.mark.ci
 class ReadThrough(PausedMigration):
     PLAIN, VERSIONED, LOCKED = ("reads", "lists", "writes", "edits", "site"), ("history",), ("locked",)
 

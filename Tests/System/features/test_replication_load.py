@@ -5,7 +5,6 @@ import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
 import targets
@@ -14,8 +13,6 @@ from cluster import Cluster, wait_until
 from content import MIB
 from migration_case import put_parts
 from replication_case import ReplicationCase, configure, rule, versioned
-
-pytestmark = pytest.mark.extended
 
 WRITERS, CHANGES_PER_PHASE = 4, 60
 

@@ -15,8 +15,6 @@ from targets import add_target, run
 from test_bucket_replication import TAGS, governance, keys
 from test_two_sites import RULES, SitesCase, tagging
 
-pytestmark = pytest.mark.extended
-
 
 def empty(s3, bucket):
     for entry in version_listing(s3, bucket):
@@ -304,7 +302,7 @@ class Stores(ReplicationCase):
         self.assertEqual(keys(self.remote, self.name), ["held"])
         run(east, "replication", "verify", self.name)
 
-    @pytest.mark.core("replicate")
+    @pytest.mark.early
     def test_catching_up_destroys_no_backup(self):
         self.create()
         self.replicate(ExistingObjectReplication=OFF)

@@ -104,7 +104,6 @@ class Takeover(TakeoverCase):
         self.assert_refused(78, "future")
         self.assertEqual(minio_files(self.minio.data), files)
 
-    @pytest.mark.extended
     def test_idle_minio_that_proc_does_not_show(self):
         self.fill(data=BODIES)
         self.prepare()
@@ -116,7 +115,6 @@ class Takeover(TakeoverCase):
         self.restart()
         self.assertEqual(contents(self.new, "data"), BODIES)
 
-    @pytest.mark.extended
     def test_four_drives(self):
         self.minio.command[-1] = f"{self.minio.data}/{{1...4}}"
         self.fill(data=BODIES, gateway={"node.json": b"not ours"})
@@ -139,7 +137,6 @@ class Takeover(TakeoverCase):
         self.restart()
         self.assertEqual(contents(self.new, "data"), BODIES)
 
-    @pytest.mark.extended
     def test_damage_is_reported_and_kept(self):
         self.fill(data=BODIES, broken={"key": b"x"})
         self.minio.mc("admin", "user", "add", "source", *sample.USER)
@@ -178,7 +175,6 @@ class Takeover(TakeoverCase):
         self.assertEqual((contents(other, "data"), contents(self.new, "broken")), (BODIES, {"key": b"x"}))
         self.node.wait_for_log("ExcludeFolders is not supported")
 
-    @pytest.mark.extended
     def test_missing_volume_and_cancel(self):
         self.fill(data=BODIES)
         damage(part := next(self.minio.data.glob("data/dir/large/*/part.1")))
@@ -204,7 +200,6 @@ class Takeover(TakeoverCase):
         self.assertEqual(set(contents(self.new, "data")), set(BODIES) - {"deleted"})
 
 
-@pytest.mark.extended
 class Rollback(TakeoverCase):
     def roll_back_and_forward(self):
         self.new.delete_object(Bucket="data", Key="deleted")
@@ -349,9 +344,8 @@ class Rollback(TakeoverCase):
         self.assertEqual(contents(self.minio.start().client(), "data"), {"replaced": b"theirs", "deleted": BODIES["deleted"]})
 
 
-@pytest.mark.extended
 class Reclaim(TakeoverCase):
-    @pytest.mark.core("reclaim")
+    @pytest.mark.early
     def test_in_steps_on_a_full_disk(self):
         mounts = Mounts(self.minio.directory)
         self.addCleanup(mounts.close)

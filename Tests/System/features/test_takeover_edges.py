@@ -8,8 +8,6 @@ import shutil
 import subprocess
 from pathlib import Path
 
-import pytest
-
 import minio_sample as sample
 from all_in_one import AllInOneCluster
 from cluster import http_get, s3_client, wait_until
@@ -127,7 +125,6 @@ class IntactVolumes(TakeoverCase):
         self.migrate("reclaim", "--yes", "--wait")
         self.assertTrue(bodies == [self.new.get_object(Bucket="data", Key="key", VersionId=one)["Body"].read() for one in ids])
 
-    @pytest.mark.extended
     def test_compressed_parts_after_a_decommission(self):
         first, second = (f"{self.minio.directory}/{pool}{{1...2}}" for pool in "ab")
         body = b"".join(b"line %d\n" % number for number in range(900_000))
@@ -211,7 +208,6 @@ class Rollbacks(TakeoverCase):
         self.assertEqual(contents(self.new, "leaked"), {"key": b"x"})
 
 
-@pytest.mark.extended
 class Crashes(TakeoverCase):
     """The node is killed after each change that a reclaim makes to MinIO's files."""
 

@@ -50,7 +50,7 @@ class FileSystem(TakeoverCase):
                 self.assertEqual(error.response["ResponseMetadata"]["HTTPStatusCode"], 403)
         return allowed
 
-    @pytest.mark.core("reclaim")
+    @pytest.mark.early
     def test_everything_across_a_kill(self):
         files = minio_files(self.data)
         self.prepare(**MASTER_KEY)

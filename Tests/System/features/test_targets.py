@@ -172,7 +172,6 @@ class Targets(TargetCase):
         self.assertEqual(self.s3.get_object(Bucket="there", Key="old")["Body"].read(), b"old")
 
 
-@pytest.mark.extended
 class Outages(TargetCase):
     def test_a_failing_target_is_a_problem_until_it_returns(self):
         self.follow("down")

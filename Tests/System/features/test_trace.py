@@ -4,8 +4,6 @@ import http.client
 import json
 import subprocess
 
-import pytest
-
 from cluster import DSTNODE, http_get, wait_until
 from iam_case import allow, create_user, unique
 from operations_case import OperationsCase
@@ -84,7 +82,6 @@ class Trace(OperationsCase):
         self.mc("admin trace s", user["Key"], code=1)
         self.mc("admin trace --call storage s", code=1)
 
-    @pytest.mark.extended
     def test_listeners_are_limited(self):
         def accepted():
             response = self.listen()
@@ -95,7 +92,6 @@ class Trace(OperationsCase):
         listeners[0].close()
         wait_until("a free place", accepted)
 
-    @pytest.mark.extended
     def test_shutdowns_are_reported(self):
         self.addCleanup(self.cluster.wait_ready)
         clients = self.dstnode(), self.watch(**self.mc_process("admin trace s"))

@@ -133,7 +133,7 @@ class SitesCase(ClusterCase):
 
 
 class TwoWay(SitesCase):
-    @pytest.mark.core("delivery")
+    @pytest.mark.early
     def test_replicas_equal_their_originals(self):
         self.put(self.east, body=b"null version")
         # Both sites count from 1, so these versions tie.
@@ -262,7 +262,6 @@ class Failover(SitesCase):
             run(site, "fsck")
 
 
-@pytest.mark.extended
 class Interrupted(SitesCase):
     def test_an_upload_resumes_after_a_crash(self):
         self.link_both()
@@ -278,7 +277,6 @@ class Interrupted(SitesCase):
 
 
 @needs_vault
-@pytest.mark.extended
 class Encrypted(SitesCase):
     @classmethod
     def setUpClass(cls):

@@ -54,7 +54,7 @@ class UndoCase(AccessCase):
         self.alice.delete_objects(Bucket=bucket, Delete={"Objects": objects})
 
 
-@pytest.mark.core("undo")
+@pytest.mark.early
 class Changes(UndoCase):
     def test_restore_touches_only_missing_keys(self):
         for bucket in (self.new_bucket(), self.versioned_bucket()):
@@ -280,6 +280,7 @@ class Limits(UndoCase):
         self.assertNotIn(unfinished, str(self.cluster.status().get("notes")))
         self.assertEqual(keys(self.cluster.s3(), bucket), names)
 
+    @pytest.mark.core("undo")
     def test_windows_and_the_hold(self):
         bucket = self.new_bucket()
         self.assertEqual(self.cluster.status()["undo"]["windowMilliseconds"], 3 * 86_400_000)

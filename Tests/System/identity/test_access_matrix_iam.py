@@ -4,8 +4,6 @@ import json
 import re
 from collections import namedtuple
 
-import pytest
-
 from access_case import ADMIN, policy, statement
 from iam_case import BUILT_IN, IAMCase, allow, create_role, create_user, key_of, trust, unique
 from test_access_matrix import ADMIN_ROUTES, BUCKET_OPERATIONS, REPAIRS, MatrixCase, read
@@ -186,7 +184,6 @@ class IAMMatrix(MatrixCase, IAMCase):
 
         self.check(attempt, is_allowed, 404 if name == "GetBucketPolicy" and not is_shared else entry.answer)
 
-    @pytest.mark.extended
     def test_a_private_bucket(self):
         for name in BUCKET_OPERATIONS:
             with self.subTest(name):

@@ -6,7 +6,6 @@ import threading
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from http.client import HTTPConnection
 
-import pytest
 from botocore.exceptions import ClientError
 
 import form_upload
@@ -195,7 +194,6 @@ class AccountLimits(IAMCase):
         outcomes = self.assert_uses_bandwidth(lambda: outcome(self.s3.get_object, Bucket=self.name, Key="a"))
         self.assertEqual(outcomes, {"ok"})
 
-    @pytest.mark.extended
     def test_uploads_and_copies(self):
         """uploads, forms and server-side copies use the bandwidth"""
         copy = {"Bucket": self.name, "Key": "b", "CopySource": f"{self.name}/a"}
@@ -213,7 +211,6 @@ class AccountLimits(IAMCase):
         self.s3.copy_object(Bucket=self.name, Key="b", CopySource=f"{self.name}/a")
         self.assertEqual(self.clients[1].get_object(Bucket=self.name, Key="b")["Body"].read(), content)
 
-    @pytest.mark.extended
     def test_slow_transfers(self):
         """transfers that pacing stretches beyond the idle timeout complete"""
         content = os.urandom(3 * MIB)
@@ -225,7 +222,6 @@ class AccountLimits(IAMCase):
             self.assertEqual(self.s3.get_object(Bucket=self.name, Key="a")["Body"].read(), content)
         self.assertEqual(upload.result(), "ok")
 
-    @pytest.mark.extended
     def test_waiting_transfers(self):
         """queued transfers hold no memory, and get SlowDown when their turn does not come"""
         self.put("a", 8 * MIB)

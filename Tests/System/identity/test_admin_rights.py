@@ -7,8 +7,6 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import pytest
-
 from access_case import ADMIN, policy
 from cluster import DSTNODE, Cluster, wait_until
 from iam_case import BUILT_IN, IAMCase, allow, create_role, create_user, key_of, trust
@@ -205,7 +203,6 @@ class AdminRights(RightsCase):
         self.assertEqual(len(self.show("iam user list --account carol")["users"]), 150)
 
 
-@pytest.mark.extended
 class WithoutRootKey(RightsCase):
     def restart(self, **settings):
         gateway = self.cluster.of("gateway")[0]

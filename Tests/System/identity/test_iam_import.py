@@ -6,8 +6,6 @@ import json
 import secrets
 import zipfile
 
-import pytest
-
 from iam_case import aws_client, create_user
 from migration_case import MigrationCase
 from minio_rights import (
@@ -155,7 +153,6 @@ class Importing(ImportCase):
         self.assertEqual(self.iam.list_users()["Users"], before)
 
 
-@pytest.mark.extended
 class AllRights(ImportCase):
     def test_policies(self):
         policies = EXACT | NARROWED
@@ -225,7 +222,6 @@ class AllRights(ImportCase):
         self.compare(None, "anonymous", versions=versions, lost=lost)
 
 
-@pytest.mark.extended
 class Repeating(ImportCase):
     def test_reduced_rights(self):
         self.populate({"app": [ALL]}, {name: "readwrite" for name in ("gone", "detached", "kept")} | {"app": "app"})

@@ -4,8 +4,6 @@ import base64
 import http.client
 from concurrent.futures import ThreadPoolExecutor
 
-import pytest
-
 from access_case import policy
 from content import MIB
 from iam_case import BUILT_IN, IAMCase, allow, create_role, create_user, trust, unique
@@ -51,7 +49,6 @@ class Revocation(IAMCase):
             leave()
             self.assertRaises((http.client.IncompleteRead, ConnectionError), download.read)
 
-    @pytest.mark.extended
     def test_paused_gateway_does_not_serve_by_old_rights(self):
         (client, leave), gateway = self.member(), self.cluster.node("g2")
         self.assertEqual(client.request("GET", "/").status, 200)

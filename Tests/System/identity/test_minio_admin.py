@@ -6,7 +6,6 @@ import http.client
 import json
 from concurrent.futures import ThreadPoolExecutor
 
-import pytest
 from botocore.auth import S3SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
@@ -150,7 +149,6 @@ class Everyday(AdminCase):
         self.assertNotIn(SECRET, log)
 
 
-@pytest.mark.extended
 class Scripts(AdminCase):
     def test_commands_answer_as_in_minio(self):
         self.on_both(INIT)
@@ -166,7 +164,6 @@ class Scripts(AdminCase):
                         self.compare(key, user)
 
 
-@pytest.mark.extended
 class Meanings(AdminCase):
     def test_policies(self):
         # The import's tests cover the translation itself.
@@ -216,7 +213,6 @@ class Meanings(AdminCase):
                 self.root.policy_add(name, policy=document(NARROWED[name]))
 
 
-@pytest.mark.extended
 class Clients(AdminCase):
     nodes = 3
 
@@ -360,7 +356,6 @@ class Clients(AdminCase):
         self.assertEqual({"made", "uploaded"} & set(groups), {"made"})
 
 
-@pytest.mark.extended
 class Revocation(AdminCase):
     def test_a_request_in_flight_ends_with_its_secret(self):
         self.user("slow", "readonly")

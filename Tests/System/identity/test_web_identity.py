@@ -8,7 +8,6 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 from xml.etree import ElementTree
 
-import pytest
 import urllib3
 from botocore.exceptions import ClientError
 
@@ -275,9 +274,7 @@ class Sessions(WebIdentityCase):
             self.assertNotIn(secret, self.written("*.audit") + self.written("*.log"))
 
 
-@pytest.mark.extended
 class Providers(WebIdentityCase):
-    @pytest.mark.ci
     def test_an_outage_is_in_the_status_until_it_ends(self):
         issuer, arn = self.new_issuer()
         old = issuer.token()

@@ -12,12 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[3]
-# Not Tests/System/upgrade, which CI may not reach.
-SUITES = (
-    "Tests/System/s3", "Tests/System/identity", "Tests/System/cluster", "Tests/System/faults", "Tests/System/features",
-    "Tests/System/project", "Tests/System/proof", "Tests/System/console", "Tests/Deploy/cloud", "Tests/Deploy/compose",
-    "Tests/Deploy/helm", "Tests/Deploy/monitoring", "Tests/Deploy/packaging", "Tests/Deploy/release", "cloud/tests",
-)
+SUITES = ("Tests", "cloud/tests")
 
 
 class Topic(NamedTuple):
@@ -30,73 +25,55 @@ GUARANTEES = {
     "durability": Topic("acknowledged writes stay readable", "ObjectStoreTests ChunkStoreTests RaftLogTests", "mixed"),
     "single-node": Topic("a single node survives crashes and a full volume", "CatalogueBudgetTests AutomaticCapacityTests"),
     "consistency": Topic("linearizable keys, exact listings", "RangeModelTests", "mixed"),
-    "consensus": Topic("one cluster, one leader per term, no forgotten vote", "RaftTests", "leaders"),
-    "lost-disk": Topic(
-        "a lost disk loses nothing", "PlacementTests PartitionPlannerTests", "lost-disk lost-coordinator replacement"
-    ),
-    "erasure": Topic(
-        "erasure coding survives M lost nodes and power cuts", "ErasureCodingTests ObjectStoreTests", "erasure-loss"
-    ),
-    "corruption": Topic(
-        "corrupt bytes are never served, and are replaced", "ChunkStoreTests StorageNodeTests", "rot last-copy"
-    ),
+    "consensus": Topic("one cluster, one leader per term, no forgotten vote", "RaftTests", "mixed"),
+    "lost-disk": Topic("a lost disk loses nothing", "PlacementTests PartitionPlannerTests", "lost-disk"),
+    "erasure": Topic("erasure coding survives M lost nodes", "ErasureCodingTests ObjectStoreTests", "erasure-loss"),
+    "corruption": Topic("corrupt bytes are never served, and are replaced", "ChunkStoreTests StorageNodeTests"),
     "catalogue-damage": Topic(
-        "a damaged catalogue deletes nothing, and heals or is reported",
-        "PageChecksumTests RangeRepairTests ChunkSweepTests", "corruption",
+        "a damaged catalogue deletes nothing, and heals or is reported", "PageChecksumTests RangeRepairTests ChunkSweepTests"
     ),
     "one-machine": Topic("one machine survives the loss of a disk", "ReplicaPlanTests VoterPlanTests"),
-    "slow-disks": Topic("slow disks elect a leader", "SlowDiskTests SyncTimeTests", "slow-syncs"),
+    "slow-disks": Topic("slow disks elect a leader", "SlowDiskTests SyncTimeTests"),
     "access": Topic("no access without a signature or certificate", "S3Tests GatewayTests WireTests"),
     "bounds": Topic("bounded queues and memory", "GatewayTests WireTests"),
-    "releases": Topic(
-        "each release's data stays readable, through an upgrade", "SupportedFeatureVersionsTests UpgradePlanTests", "upgrade"
-    ),
-    "rollback": Topic("an older catalogue deletes nothing", "RollbackPlanTests", "rollback"),
-    "delivery": Topic("every change reaches its targets", "ChangeLogTests DeliveryTests ReplicaTests", "delivery"),
+    "clients": Topic("stock S3 clients work", "S3Tests"),
+    "releases": Topic("each release's data stays readable", "SupportedFeatureVersionsTests UpgradePlanTests"),
+    "rollback": Topic("an older catalogue deletes nothing", "RollbackPlanTests", "restore"),
+    "delivery": Topic("every change reaches its targets", "ChangeLogTests DeliveryTests ReplicaTests"),
     "backup": Topic("a backup with data survives the loss of every disk", "BackupTests RestoreTests"),
     "keys": Topic("a discarded encryption key loses nothing", "KeyRingTests"),
 }
 DELETIONS = {
-    "delete": Topic("S3's deletes, which object lock stops", scenarios="retention"),
+    "delete": Topic("S3's deletes, which object lock stops"),
     "purge": Topic("MinIO's forced delete of a prefix"),
     "force-delete": Topic("MinIO's forced delete of a bucket"),
-    "lifecycle": Topic("lifecycle rules", scenarios="retention"),
-    "garbage": Topic("garbage collection and the sweep", scenarios="garbage"),
-    "undo": Topic("the undo history's expiry, `undo rewind` and `undo purge`", scenarios="undo"),
+    "lifecycle": Topic("lifecycle rules"),
+    "garbage": Topic("garbage collection and the sweep"),
+    "undo": Topic("the undo history's expiry, `undo rewind` and `undo purge`"),
     "hold": Topic("`hold release` and `hold set --accept-rollback`"),
-    "node-remove": Topic("`node drain` and `node remove`", scenarios="drain"),
+    "node-remove": Topic("`node drain` and `node remove`"),
     "force-remove": Topic("`node remove --force`"),
     "disk-remove": Topic("`disk drain` and `disk remove`"),
     "lower-factor": Topic("lowering `REPLICATION_FACTOR`"),
     "conversion": Topic("`erasure set`, whose conversion deletes the old copies"),
-    "recover": Topic("`restore` and `recover`, which replace a catalogue", scenarios="restore recover"),
+    "recover": Topic("`restore` and `recover`, which replace a catalogue"),
     "prune": Topic("`backup delete`, `backup prune` and the schedule's retention"),
     "backup-cancel": Topic("`backup cancel`"),
     "cancel-restore": Topic("`backup cancel-restore`"),
     "migrate": Topic("a migration, which follows its source's deletions, and `migrate cancel`"),
-    "reclaim": Topic("`migrate reclaim`", scenarios="reclaim"),
+    "reclaim": Topic("`migrate reclaim`"),
     "migrate-rollback": Topic("the rollback of a migration or a take-over"),
     "replicate": Topic("replication of deletions"),
     "target-remove": Topic("`target remove --force`"),
     "clear": Topic("`notification clear` and `replication clear`"),
     "user-delete": Topic("`user delete`, `key delete` and `iam user delete`"),
     "adopt": Topic("`encryption adopt`, which replaces the key ring"),
-    "uninstall": Topic("`compose/down --volumes`, purging the package, and destroying a cloud deployment"),
+    "compose-down": Topic("`compose/down --volumes`"),
+    "package-purge": Topic("purging the package, which may delete the keys"),
+    "destroy": Topic("destroying a cloud deployment"),
     "format": Topic("formatting a cloud instance's disk"),
 }
-DELIVERABLES = {
-    "binary": Topic("the binary, with stock S3 clients and `scripts/up`"),
-    "image": Topic("the image and its MinIO variant"),
-    "compose": Topic("the compose files"),
-    "helm": Topic("the Helm chart"),
-    "package": Topic("the Debian package"),
-    "release": Topic("the release files"),
-    "templates": Topic("the cloud templates"),
-    "instance-groups": Topic("discovery and departure in instance groups"),
-    "console": Topic("the console"),
-    "monitoring": Topic("alert rules and dashboards"),
-}
-TOPICS = GUARANTEES | DELETIONS | DELIVERABLES
+TOPICS = GUARANTEES | DELETIONS
 
 
 def marks(path):
@@ -147,8 +124,7 @@ def tables():
 
     return "\n".join((
         table("guarantee", GUARANTEES, "Swift tests", "scenarios", "real processes"),
-        table("way to delete data", DELETIONS, "scenarios", "real processes"),
-        table("deliverable", DELIVERABLES, "real processes"),
+        table("way to delete data", DELETIONS, "real processes"),
     ))
 
 

@@ -1,4 +1,4 @@
-"""pytest with our settings and plugin: no failure may get lost, and each test is in one tier."""
+"""pytest with our settings and plugin: no failure may get lost, and none starts after the deadline."""
 
 import os
 import re
@@ -11,17 +11,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[3]
 SAMPLES = """
 import os, pytest, unittest
-@pytest.mark.extended
 class Good(unittest.TestCase):
-    def test_extended(self): pass
-    @pytest.mark.ci
-    def test_ci(self): pass
-    @pytest.mark.quick
-    def test_quick(self): pass
-    @pytest.mark.core("topic")
-    def test_core(self): pass
-    @pytest.mark.long
-    def test_long(self): pass
+    def test_good(self): pass
 class Other(unittest.TestCase):
     def run(self, result):
         super().run(result)
@@ -64,33 +55,35 @@ class Runner(unittest.TestCase):
         self.assertEqual(code, 1, output)
         self.assertIn("Timeout", output)
 
-    def test_selection(self):
-        """each test is in one tier, and a filter takes dotted names"""
-        for arguments, names in (
-            (("--tier=quick", "--tier=core"), ["core", "quick"]),
-            (("--tier=more",), ["ci", "it"]),
-            (("--tier=extended",), ["extended"]),
-            (("--tier=long",), ["long"]),
-            (("-k", "samples.Good.test_q"), ["quick"]),
-        ):
-            code, output = self.run_samples("def test_it(self): pass", *arguments)
-            self.assertEqual(code, 0, output)
-            self.assertCountEqual(re.findall(r"::test_(\w+) .*PASSED", output), names)
+    def test_a_filter_takes_dotted_names(self):
+        _, output = self.run_samples("def test_it(self): pass", "-k", "samples.Good.test_g")
+        self.assertEqual(re.findall(r"::test_(\w+) .*PASSED", output), ["good"])
+
+    def test_the_given_files_come_first_and_the_seed_orders_the_others(self):
+        scratch = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in "abcdef":
+            (scratch / f"test_{name}.py").write_text(f"def test_{name}(): pass")
+        orders = []
+        for seed in "121":
+            _, output = self.run_samples("pass", scratch, f"--order-seed={seed}", f"--first=absent {scratch}/test_d.py")
+            orders.append("".join(re.findall(r"::test_(\w) .*PASSED", output)))
+        self.assertEqual([(order[0], len(order)) for order in orders], [("d", 6)] * 3)
+        self.assertEqual([order == orders[0] for order in orders], [True, False, True])
 
     def test_nothing_starts_after_the_deadline(self):
-        other = "setUpClass = classmethod(lambda _: 1 / 0); test_it = lambda _: None"
-        code, output = self.run_samples(other, "-k", "Other", "--start-before=1")
+        other = "pytestmark = pytest.mark.early; setUpClass = classmethod(lambda _: 1 / 0); test_it = lambda _: None"
+        code, output = self.run_samples(other, "-k", "Other", "--start-before=1", CI="true")
         self.assertEqual(code, 0, output)
-        self.assertRegex(output, r"(?m)^SKIPPED .*not reached before the deadline: \S*Other::test_it$")
+        self.assertRegex(output, r"(?m)^SKIPPED .*not reached before the deadline$")
         code, output = self.run_samples(other, "-k", "Other", f"--start-before={1 << 40}")
         self.assertEqual(code, 1, output)
 
-    def test_ci_may_not_skip_a_core_test(self):
+    def test_ci_may_not_skip_a_core_or_early_test(self):
         for other in (
             "@pytest.mark.core\n    def test_it(self): self.skipTest('no tool')",
-            "pytestmark = pytest.mark.core\n    @unittest.skip('no tool')\n    def test_it(self): pass",
+            "pytestmark = pytest.mark.early\n    @unittest.skip('no tool')\n    def test_it(self): pass",
         ):
             self.assertEqual(self.run_samples(other, CI="")[0], 0)
             code, output = self.run_samples(other, CI="true")
             self.assertEqual(code, 1, output)
-            self.assertIn("CI must not skip a core test", output)
+            self.assertIn("CI must not skip this test", output)

@@ -13,7 +13,7 @@ from cluster import free_ports
 ROOT = Path(__file__).parents[3]
 
 
-@pytest.mark.core("binary")
+@pytest.mark.early
 class Scripts(unittest.TestCase):
     def test_up_and_down(self):
         """up proves itself, a second up keeps the data, down stops"""

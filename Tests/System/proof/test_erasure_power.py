@@ -23,8 +23,6 @@ from fragments import (
 )
 from trial import READ_TIMEOUT, Trial
 
-pytestmark = pytest.mark.extended
-
 SEED = 48
 BUCKET = "kept"
 SIZE = MIB + 70_001
@@ -63,7 +61,7 @@ class PowerCase(unittest.TestCase):
         self.read_all(trial)
 
 
-@pytest.mark.core("erasure")
+@pytest.mark.early
 class CodedWrites(PowerCase):
     @contextmanager
     def writing(self, trial, acknowledged, numbers):

@@ -117,7 +117,7 @@ class OneNodeCase(unittest.TestCase):
 
 
 class OneNode(OneNodeCase):
-    @pytest.mark.core("single-node")
+    @pytest.mark.early
     def test_under_load(self):
         """acknowledged writes survive kill -9 and power cuts, and the history is linearizable"""
         self.check_under_load([KILL, "none", "torn"])

@@ -8,12 +8,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import pytest
-
 from cluster import scratch
 from power import HERE, MOODS, Disk, build
-
-pytestmark = pytest.mark.extended
 
 SEEDS = 30
 

@@ -88,7 +88,7 @@ class BadInput(ClusterCase):
             self.assertEqual((status, code), (403, "AccessDenied"), (method, path))
         self.assert_absent(bucket)
 
-    @pytest.mark.core("access")
+    @pytest.mark.early
     def test_wrong_signatures(self):
         """an unknown key, a wrong secret, a changed request are refused"""
         bucket = self.bucket()

@@ -435,14 +435,13 @@ class Clients:
         wait_until("the key is deleted", lambda: not allowed(), 10)
 
 
-@pytest.mark.extended
 class DevClusterClients(Clients, ClusterCase):
     @classmethod
     def make_cluster(cls):
         return DevCluster("dev")
 
 
-@pytest.mark.core("binary")
+@pytest.mark.core("clients")
 @pytest.mark.quick
 class SeparateProcessClients(Clients, ClusterCase):
     @classmethod

@@ -6,14 +6,11 @@ import unittest
 import urllib.parse
 import urllib.request
 
-import pytest
 from botocore.exceptions import ClientError
 
 from cluster import s3_client
 from content import MIB, content
 from recipe_case import CA, RecipeCase
-
-pytestmark = pytest.mark.extended
 
 CONNECT = "applications/connect.md"
 HTTPS = {"http://": "https://"}

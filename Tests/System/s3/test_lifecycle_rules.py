@@ -90,7 +90,7 @@ class LifecycleRules(RulesCase):
             left = email.utils.parsedate_to_datetime(date) - head["LastModified"]
             self.assertIn(left.days, (100_000, 100_001))
 
-    @pytest.mark.core("lifecycle")
+    @pytest.mark.early
     def test_filters_select_what_expires(self):
         for key in ("date/a", "day", "later/a", "off/a", "size/small", "tag/b"):
             self.put(key)

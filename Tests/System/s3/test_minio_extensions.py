@@ -68,7 +68,6 @@ class Extensions(S3Case):
         self.assertEqual(self.mc("rm", "--force", "--purge", f"s/{self.name}/k").returncode, 0)
         self.assertEqual(self.versions(), ["k-1", "k0", "other/a"])
 
-    @pytest.mark.extended
     def test_purge_of_several_pages(self):
         self.enable_versioning()
         with ThreadPoolExecutor(8) as pool:
@@ -76,7 +75,7 @@ class Extensions(S3Case):
         self.assertEqual(self.raw.request("DELETE", f"/{self.name}/k", FORCE).status, 204)
         self.assertEqual(self.versions(), ["kept"])
 
-    @pytest.mark.core("purge")
+    @pytest.mark.early
     def test_a_refused_purge_deletes_nothing(self):
         self.enable_versioning()
         self.s3.put_object_lock_configuration(

@@ -71,7 +71,7 @@ class Standard(S3Case):
             connection.sendall(self.raw.head("PUT", f"/{self.name}/empty", length=None))
             self.expect(response(connection), 200, "MissingContentLength")
 
-    @pytest.mark.core("access")
+    @pytest.mark.early
     def test_a_signature_covers_no_more_than_before(self):
         self.put("k")
         self.expect(self.signed(SigV4Auth, "GET", "/k", {}), 200, "InvalidRequest")

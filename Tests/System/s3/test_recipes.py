@@ -15,8 +15,6 @@ from ports import free_ports
 from programs import debian_dependency, from_conda, from_debian, from_pypi
 from recipe_case import CA, RecipeCase
 
-pytestmark = pytest.mark.extended
-
 HTTPS = {"http://127.0.0.1:9000": "https://127.0.0.1:9000"}
 # The largest is uploaded in parts by the registry and by s3fs.
 FILES = {

@@ -12,7 +12,6 @@ import subprocess
 import time
 from urllib.parse import urlsplit
 
-import pytest
 from botocore.exceptions import ClientError
 
 from certificates import Authority
@@ -21,8 +20,6 @@ from cluster_case import ClusterCase
 from manual import adapt, examples
 from ports import free_ports
 from programs import from_conda, from_debian
-
-pytestmark = pytest.mark.extended
 
 PAGE = "deploy/load-balancer.md"
 KEYS = ["a//b", "a/./b", "a/../b", "/a", "a/", "100%", "a%2Fb", "a;b?c#d\\e", "a b+c=d&é", "é" * 500]

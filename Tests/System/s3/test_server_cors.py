@@ -4,8 +4,6 @@ import http.client
 import itertools
 from contextlib import closing
 
-import pytest
-
 from all_in_one import AllInOneCluster
 from cluster_case import ClusterCase
 from source_stores import MinIO
@@ -93,7 +91,6 @@ class Browsers(ClusterCase):
         s3.meta.events.register("before-send.s3", lambda request, **_: request.headers.update(BROWSER))
         self.assertEqual(len(s3.list_buckets()["Buckets"]), 2)
 
-    @pytest.mark.extended
     def test_both_can_be_off(self):
         for setting in ("CONSOLE", "CONSOLE_REDIRECT"):
             with closing(AllInOneCluster("no-redirect", **{setting: "false"})) as cluster:

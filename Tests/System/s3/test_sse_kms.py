@@ -13,7 +13,6 @@ import urllib.error
 import urllib.request
 import zlib
 
-import pytest
 from botocore.exceptions import ClientError
 
 from access_case import policy
@@ -367,7 +366,6 @@ class KMS(S3Case):
 
 
 @needs_vault
-@pytest.mark.extended
 class WithoutVault(ErasureCase):
     """While Vault denies the key, or does not respond."""
 

@@ -15,7 +15,6 @@ import unittest
 import urllib.parse
 from pathlib import Path
 
-import pytest
 from botocore.exceptions import ClientError
 
 from cluster import Cluster, wait_until
@@ -127,7 +126,6 @@ class Terraform(ClusterCase):
         self.assertEqual([bucket["Name"] for bucket in s3.list_buckets()["Buckets"]], [stage])
         writer.delete_bucket(Bucket=stage)
 
-    @pytest.mark.extended
     def test_iam_entities(self):
         self.directory /= "iam"
         issuer = TokenIssuer()
@@ -144,7 +142,6 @@ class Terraform(ClusterCase):
         self.assertEqual([summary[kind] for kind in ("Users", "Groups", "Roles", "Policies", "Providers")], [0] * 5)
         self.assertEqual(self.proxy.requests, [])
 
-    @pytest.mark.extended
     def test_tags_fall_back_from_s3_control(self):
         self.manage("-var=asks_for_account=true", "-target=aws_s3_bucket.this")
         self.assertTrue(self.proxy.requests)

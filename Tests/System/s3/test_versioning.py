@@ -170,7 +170,7 @@ class Versioning(AccessCase):
             self.delete(*({"Key": key, "VersionId": version} for key, version in entries(page)))
         self.assertEqual(self.history(), [])
 
-    @pytest.mark.core("delete")
+    @pytest.mark.early
     def test_delete_objects(self):
         version = self.put(b"data")
         marked, removed = self.delete({"Key": "k"}, {"Key": "k", "VersionId": version})["Deleted"]
