@@ -5,19 +5,23 @@ Each writer takes a cluster that has not started, leaves it stopped, and returns
 
 import json
 import subprocess
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Any
 
 import minio_sample
 import stored_v5
+import stored_v6
 from bucket_record import record, version_listing, version_record
-from cluster import wait_until
+from cluster import clock_ahead, wait_until
 from content import KIB, MIB, content
 from features_v3 import RETAIN_UNTIL, plain
+from frozen_threads import FrozenThreads
 from migration_case import put_parts
+from raft_files import catch_up_by_snapshot, make_leader, unapplied_commands
 from source_stores import MinIO
 from sqlite_files import has_checksums
+from undo_case import instant, undo
 
 SECRETS = ("CLUSTER_SECRET", "ENCRYPTION_KEY", "ROOT_ACCESS_KEY", "ROOT_SECRET_KEY")
 BUCKET = "fixture"
@@ -111,6 +115,7 @@ def write_layers(cluster: Any) -> Record:
         cluster.start()
         (backup,) = wait_until("a scheduled backup", finished, pause=0.3)
         backups.append({"id": backup["id"], "objects": record(s3, BUCKET)})
+        wait_until("a read-back", lambda: "readBackAgeSeconds" in cluster.status()["backup"], pause=0.3)
         stop(cluster)
         node.environment["BACKUP_TARGET"] = ""
         start(cluster)
@@ -171,3 +176,72 @@ def write_takeover(cluster: Any) -> Record:
     manifest = {**identity(cluster), "minio": version, "migration": status["id"], "buckets": {**source, "late": late}}
     stop(cluster)
     return {**manifest, "copied": stored_v5.stored_keys(volume)}
+
+
+def write_undo(cluster: Any) -> Record:
+    """An undo history, an event for a target of MinIO's variables, and a conditional upload."""
+    start(cluster)
+    wait_for_checksums(cluster)
+    manifest = {**identity(cluster), "features_v6": stored_v6.write(cluster)}
+    stop(cluster)
+    return manifest
+
+
+def write_order(cluster: Any) -> Record:
+    """Two backups, of which the first has the later date, because the clock was an hour ahead."""
+    start(cluster)
+    s3, target, (node,) = cluster.s3(), cluster.directory / "backups", cluster.nodes
+    s3.create_bucket(Bucket=BUCKET)
+    wait_for_checksums(cluster)
+    names = identity(cluster)
+    for seconds in (3600, 0):
+        s3.put_object(Bucket=BUCKET, Key=f"before-{seconds}", Body=b"inline")
+        objects = record(s3, BUCKET)
+        node.environment.update(clock_ahead(cluster.directory, seconds))
+        stored_v5.scheduled_backup(cluster, target)
+        node.environment.update(clock_ahead(cluster.directory, 0))
+        cluster.start()
+    stop(cluster)
+    second, first = (manifest["id"] for manifest in stored_v5.backup_manifests(target))
+    return {**names, "backups": [first, second], "objects": objects}
+
+
+def write_killed(cluster: Any) -> Record:
+    """c3 has caught up by snapshots. All nodes are killed when only c1 has applied the last requests."""
+    leader, *followers = cluster.of("coordinator")
+    s3 = cluster.s3(attempts=10)
+
+    def put(bucket: str, key: str, size: int) -> None:
+        s3.put_object(Bucket=bucket, Key=key, Body=content(f"{key} {size}", size))
+
+    start(cluster)
+    wait_for_checksums(cluster)
+    names = identity(cluster)
+    assert followers[-1].terminate() == 0
+    s3.create_bucket(Bucket=BUCKET)
+    for key, size in {"inline": 100, "chunked": 9 * KIB, "replaced": 9 * KIB, "deleted": 100, "restored": 9 * KIB}.items():
+        put(BUCKET, f"snapshot/{key}", size)
+    catch_up_by_snapshot(cluster, followers[-1])
+    make_leader(cluster, leader)
+    start(cluster)
+    with ExitStack() as frozen:
+        for node in followers:
+            frozen.enter_context(FrozenThreads(node, r"apply-\d+"))
+        at = instant()
+        s3.create_bucket(Bucket="unapplied")
+        put("unapplied", "inline", 100)
+        put("unapplied", "chunked", 9 * KIB)
+        put_parts(s3, "unapplied", "parts", [content("parts", 9 * KIB)])
+        put(BUCKET, "snapshot/replaced", 10 * KIB)
+        for key in ("deleted", "restored"):
+            s3.delete_object(Bucket=BUCKET, Key=f"snapshot/{key}")
+        undo(cluster, "restore", f"{BUCKET}/snapshot/restored", "--since", at)
+        key = dstnode(cluster, "key", "create")
+        buckets = {bucket["Name"]: record(s3, bucket["Name"]) for bucket in s3.list_buckets()["Buckets"]}
+        # A process with a traced thread can be waited for only after the block.
+        for node in cluster.nodes:
+            node.process.kill()
+    cluster.kill_all()
+    for node in followers:
+        assert min(unapplied_commands(node.data).values()) > 0, f"{node.name} has applied everything"
+    return {**names, "key": key, "buckets": buckets}

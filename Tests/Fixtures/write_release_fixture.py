@@ -4,8 +4,8 @@
 Creates release-VERSION.tar.xz (the data directories and a backup), release-VERSION.json (the
 cluster's throw-away secrets and what it holds) and release-VERSION-metrics.txt beside this script.
 release-VERSION-all.tar.xz and .json hold one node with NODE_TYPE=all and five disks.
-The fixtures -disks, -layers and -takeover hold one format each: see format_writers.py.
-Needs release 0.4.0 or later, boto3, cc, GNU tar and xz, and MinIO and mc as MINIO_SERVER and MINIO_CLIENT.
+The fixtures -disks, -layers, -order, -takeover, -undo and -killed hold one format each: see format_writers.py.
+Needs release 0.5.0 or later, boto3, cc, GNU tar and xz, and MinIO and mc as MINIO_SERVER and MINIO_CLIENT.
 Tests/System/cluster/test_release_fixture.py opens every fixture with the current binary.
 
 Run it once per release, and never replace the fixture of an earlier one.
@@ -33,6 +33,8 @@ import features_v3
 import format_writers
 import stored_v4
 import stored_v5
+import stored_v6
+import targets
 from all_in_one import AllInOneCluster
 from chunk_counts import wait_for_chunks
 from cluster import Cluster, wait_until
@@ -42,7 +44,6 @@ from exposition import Scrape
 from format_writers import BUCKET, STRIPE_DISKS, Record, identity, stop, wait_for_checksums
 from key_rotation import rotate_encryption_key
 from stalling_source import StallingSource
-from targets import subscribe
 from test_metrics import documented
 
 ARCHIVE_BYTES_MAX = 1_900_000
@@ -156,11 +157,13 @@ class Writer:
 
     def metrics(self) -> list[str]:
         """The role and the signature of each metric. Some exist only after a job has run."""
+        # Only the schedule reads backups back, which has a metric.
+        self.cluster.node("g1").environment["BACKUP_TARGET"] = str(self.cluster.directory / "scheduled")
         self.start()
         self.s3.create_bucket(Bucket=BUCKET)
         with Webhook() as hook:
             added = self.dstnode("target", "add", "hook", "--type", "webhook", "--url", hook.url, "--json")
-            subscribe(self.s3, BUCKET, json.loads(added)["arn"])
+            targets.subscribe(self.s3, BUCKET, json.loads(added)["arn"])
             self.put("event", 0)
             hook.wait_for(1)
         self.run_jobs()
@@ -178,8 +181,8 @@ class Writer:
     def stop_during_migration(self) -> Record:
         """Each fixture's source has its own loopback address, so that their tests can run in parallel."""
         host = "127." + ".".join(str(1 + secrets.randbelow(254)) for _ in range(3))
-        self.dstnode("user", "create", "importer")
-        key = json.loads(self.dstnode("key", "create", "--json", "--user", "importer"))
+        self.dstnode("account", "create", "importer")
+        key = json.loads(self.dstnode("key", "create", "--json", "--account", "importer"))
 
         def copied() -> Record:
             status = json.loads(self.dstnode("migrate", "status", "--json"))
@@ -285,7 +288,7 @@ def main(binary: str) -> None:
     if (HERE / f"{name}.tar.xz").exists():
         sys.exit(f"{name}.tar.xz exists; the fixtures of a release are written once")
     # Nodes and commands of the test helpers run this binary.
-    cluster_module.DSTNODE = binary
+    cluster_module.DSTNODE = targets.DSTNODE = binary
     settings = {"DST_TEST_CODED_BYTES_MIN": 1, "DST_TESTS": 1, **features_v3.SETTINGS}
     # Each range adds a file to the backup, which does not compress.
     with closing(AllInOneCluster("fixture", **settings, METADATA_RANGES=1)) as node:
@@ -297,8 +300,14 @@ def main(binary: str) -> None:
         files |= pack(f"{name}-disks", node, format_writers.write_disks(node))
     with closing(AllInOneCluster("fixture", METADATA_RANGES=1)) as node:
         files |= pack(f"{name}-layers", node, format_writers.write_layers(node))
+    with closing(AllInOneCluster("fixture", METADATA_RANGES=1)) as node:
+        files |= pack(f"{name}-order", node, format_writers.write_order(node))
     with closing(stored_v5.node_on_volume("fixture", "root-test", secrets.token_hex(20), METADATA_RANGES="1")) as node:
         files |= pack(f"{name}-takeover", node, format_writers.write_takeover(node))
+    with closing(AllInOneCluster("fixture", METADATA_RANGES=1, **stored_v6.MINIO_VARIABLES)) as node:
+        files |= pack(f"{name}-undo", node, format_writers.write_undo(node))
+    with closing(Cluster("fixture", 3, 1, 1, "1GiB", METADATA_RANGES=1, REPLICATION_FACTOR=1)) as cluster:
+        files |= pack(f"{name}-killed", cluster, format_writers.write_killed(cluster))
     with closing(Cluster("metrics", **shape, https=True)) as cluster:
         files[f"{name}-metrics.txt"] = ("\n".join(Writer(binary, cluster).metrics()) + "\n").encode()
     for file, data in files.items():

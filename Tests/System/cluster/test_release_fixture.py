@@ -20,6 +20,7 @@ import features_v3
 import minio_sample
 import stored_v4
 import stored_v5
+import stored_v6
 from all_in_one import AllInOneCluster
 from bucket_record import differences, record, version_listing
 from chunk_counts import wait_for_chunks
@@ -30,10 +31,12 @@ from first_release import FirstReleaseChecks
 from fragments import coded_chunks, inspect, live_chunks, set_profile, wait_for_none
 from half_upload import HalfUpload
 from key_rotation import rotate_encryption_key
+from raft_files import make_leader, range_logs, unapplied_commands
 from sqlite_files import connect, has_checksums
 from stalling_source import StallingSource
 from targets import run
 from test_recovery import offline
+from undo_case import undo
 
 HERE = Path(__file__).resolve().parent
 FIXTURES = HERE.parents[1] / "Fixtures"
@@ -83,6 +86,22 @@ class FixtureCase(unittest.TestCase):
         self.assertEqual(report["cluster"], self.manifest["cluster"])
         self.assertEqual({n["label"]: n["id"] for n in report["nodes"]}, self.manifest["nodes"])
 
+    def check_features(self):
+        """Everything that the fixture holds, except the open upload."""
+        self.check_keys()
+        if "features_v3" in self.manifest:
+            features_v3.Check(self, self.cluster, self.manifest["features_v3"]).run()
+        if "features_v4" in self.manifest:
+            self.stored().run()
+
+    def stored(self):
+        return stored_v4.Check(self, self.cluster, self.manifest["features_v4"])
+
+    def read_back(self):
+        self.start_healthy()
+        self.check_features()
+        self.complete_upload()
+
     def check_unfinalized(self, feature_version):
         """Starts the cluster on other ports, and checks what every fixture holds."""
         chunks = self.manifest["chunks"]
@@ -131,7 +150,7 @@ class FixtureCase(unittest.TestCase):
         """What release 0.1.0 stored without counting is counted in the background."""
 
         def counted():
-            answer = self.cluster.dstnode("bucket", "list", "--owner", "dstorage", "--json")
+            answer = self.cluster.dstnode("bucket", "list", "--account", "dstorage", "--json")
             buckets = json.loads(answer.stdout)["buckets"] if answer.returncode == 0 else []
             return None if any(bucket["isCounting"] for bucket in buckets) else buckets
 
@@ -229,12 +248,16 @@ class FixtureCase(unittest.TestCase):
         self.assertEqual({name: got[name] for name in upload["headers"]}, upload["headers"])
 
 
-@pytest.mark.core("releases")
-@pytest.mark.quick
 class Release010(FirstReleaseChecks, FixtureCase):
     release = "0.1.0"
 
+    @pytest.mark.core("releases")
+    @pytest.mark.quick
     def test_everything_reads_back(self):
+        """the objects, keys and open upload of 0.1.0 work"""
+        self.read_back()
+
+    def test_later_features(self):
         """all data and keys of 0.1.0 work; later features are refused until finalization"""
         (stored,) = (o for o in self.manifest["objects"] if o["bucket"] != BUCKET)
         old, body = {"Bucket": stored["bucket"], "Key": stored["key"]}, content(stored["key"], stored["size"])
@@ -281,11 +304,13 @@ class Release010(FirstReleaseChecks, FixtureCase):
 class Release020(FixtureCase):
     release = "0.2.0"
 
-    def check_features(self):
-        features_v3.Check(self, self.cluster, self.manifest["features_v3"]).run()
-
+    @pytest.mark.core("releases")
     @pytest.mark.quick
     def test_everything_reads_back(self):
+        """all data of 0.2.0 is read, and its policies and locks hold"""
+        self.read_back()
+
+    def test_later_features(self):
         """all data of 0.2.0 is read, and its policies and locks hold, before and after finalization"""
         self.check_unfinalized(feature_version=3)
         self.check_features()
@@ -321,7 +346,6 @@ class Release020(FixtureCase):
             cluster.node(name).kill()
         self.check_objects(cluster.s3())
 
-    @pytest.mark.quick
     def test_backup(self):
         """the backup of 0.2.0 is verified, and restored after the loss of all coordinators"""
         cluster, first = self.cluster, self.cluster.node("c1")
@@ -339,7 +363,6 @@ class Release020(FixtureCase):
         cluster.start(seconds=120)
         self.assertEqual(self.admin("hold", "status")["hold"]["cause"], "restore")
         self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], 3)
-        self.check_keys()
         self.check_features()
 
 
@@ -362,14 +385,6 @@ class Version4Tests:
         self.addCleanup(source.close)
         self.addCleanup(self.cluster.kill_all)
         return source
-
-    def stored(self):
-        return stored_v4.Check(self, self.cluster, self.manifest["features_v4"])
-
-    def check_features(self):
-        self.check_keys()
-        features_v3.Check(self, self.cluster, self.manifest["features_v3"]).run()
-        self.stored().run()
 
     def migrate_up_to(self, source, versions):
         def is_copied():
@@ -411,8 +426,7 @@ class Version4Tests:
             self.assertGreater(reconstructed(), before)
             self.check_objects(self.cluster.s3())
 
-    @pytest.mark.quick
-    def test_everything_reads_back(self):
+    def test_queues_and_migration_continue(self):
         """data, fragments and IAM work, and events and the migration continue, before and after finalization"""
         source = self.start_source()
         self.start_healthy()
@@ -433,7 +447,6 @@ class Version4Tests:
         self.assertEqual([one["id"] for one in self.admin("backup", "list")["backups"]], [self.manifest["backup"]])
         self.check_degraded_reads()
 
-    @pytest.mark.quick
     def test_backup_with_data(self):
         """the backup is verified, and restored into a new cluster with other secrets"""
         backups, key = self.cluster.directory / "backups", self.encryption_key()
@@ -456,6 +469,10 @@ class ClusterTests(Version4Tests):
         """The profile is 2+1."""
         self.cluster.node(self.manifest["fragments"][0]).kill()
         yield
+
+    def read_back(self):
+        self.start_source()
+        super().read_back()
 
     def test_maintenance(self):
         """an index rebuild, garbage collection, the sweep and a key rotation lose nothing of the release"""
@@ -503,6 +520,12 @@ class SingleNodeTests(Version4Tests):
 class Release030(ClusterTests, FixtureCase):
     release = "0.3.0"
 
+    @pytest.mark.core("releases")
+    @pytest.mark.quick
+    def test_everything_reads_back(self):
+        """all data of 0.3.0 is read, and its policies, locks and IAM identities hold"""
+        self.read_back()
+
 
 class Release030SingleNode(SingleNodeTests, FixtureCase):
     release = "0.3.0-all"
@@ -515,7 +538,6 @@ class Version5Tests:
     # Catalogue files and chunk indexes.
     database_count = None
 
-    @pytest.mark.quick
     def test_page_checksums(self):
         """every catalogue file and chunk index has page checksums, which the current code accepts"""
         files = stored_v5.database_files(self.cluster.directory)
@@ -534,22 +556,22 @@ class Version5Tests:
 class Release040(Version5Tests, ClusterTests, FixtureCase):
     release, database_count = "0.4.0", 3 * 3 + 3
 
+    @pytest.mark.core("releases")
+    @pytest.mark.quick
+    def test_everything_reads_back(self):
+        """all data of 0.4.0 is read, and its policies, locks and IAM identities hold"""
+        self.read_back()
+
 
 class Release040SingleNode(Version5Tests, SingleNodeTests, FixtureCase):
     release, database_count = "0.4.0-all", 3 * 2 + 5
 
     def disks_to_lose(self):
-        """Those without a catalogue replica, data fragments first."""
-        replicas = stored_v5.replica_places(self.cluster.directory)
+        """Those without a catalogue replica, data fragments first. The replica in DATA_PATH counts for the first disk."""
+        replicas = [*stored_v5.replica_places(self.cluster.directory), self.manifest["disks"][0]]
         return [disk for disk in self.manifest["fragments"] if disk not in replicas][:2]
 
-    def test_everything_reads_back(self):
-        """everything works before and after finalization"""
-        # Overridden to drop the marker: the quick tests read the same data from the cluster's fixture.
-        super().test_everything_reads_back()
 
-
-@pytest.mark.core("releases", "one-machine")
 class Release040Disks(Version5Tests, FixtureCase):
     """Catalogue replicas on three of four disks, and both stripe layouts without DST_TEST_CODED_BYTES_MIN."""
 
@@ -573,7 +595,6 @@ class Release040Disks(Version5Tests, FixtureCase):
         self.assertEqual(s3.get_object(Bucket=BUCKET, Key="new")["Body"].read(), b"new")
         s3.delete_object(Bucket=BUCKET, Key="new")
 
-    @pytest.mark.quick
     def test_stored_formats(self):
         """three disks have a replica and the secrets, and only the small chunk's last stripe is split"""
         directory, block = self.cluster.directory, 64 * 1024 + 16
@@ -585,8 +606,7 @@ class Release040Disks(Version5Tests, FixtureCase):
         self.assertEqual(small, [block + 348, block + 348, block + 346, block + 348])
         self.assertEqual(large, [6 * block, 5 * block, 5 * block, 6 * block])
 
-    @pytest.mark.quick
-    def test_everything_reads_back(self):
+    def test_both_layouts(self):
         """both layouts are read before and after finalization, and decoded without a replica's disk"""
         directory = self.cluster.directory
         small, large = ({disk for disk, _ in chunk[:3]} for chunk in stored_v5.stored_fragments(directory))
@@ -599,7 +619,6 @@ class Release040Disks(Version5Tests, FixtureCase):
         self.check_without(lost)
         self.assertGreater(Scrape(self.cluster.nodes[0]).value("dst_erasure_reconstructed_blocks_total"), 0)
 
-    @pytest.mark.quick
     def test_without_the_first_disk(self):
         """before finalization, the release's copies of the catalogue and the secrets replace the originals"""
         self.check_without(next(self.cluster.directory.glob("*/coordinator")).parent.name)
@@ -635,7 +654,6 @@ class Release040Layers(Version5Tests, FixtureCase):
             self.succeed(restored.nodes[0], "backup", "restore", self.target, "--id", backup, **settings)
             self.assertEqual(differences(expected, record(restored.s3(), BUCKET)), [])
 
-    @pytest.mark.quick
     def test_backups(self):
         """every backup of the chain is verified, and the last is restored with its data"""
         ids = [backup["id"] for backup in self.manifest["backups"]]
@@ -681,7 +699,6 @@ class Release040Layers(Version5Tests, FixtureCase):
         self.check_restore(after["id"], expected)
 
 
-@pytest.mark.core("releases")
 class Release040Takeover(Version5Tests, FixtureCase):
     """A paused take-over, with the volume that MinIO wrote."""
 
@@ -723,7 +740,6 @@ class Release040Takeover(Version5Tests, FixtureCase):
         status = self.migrate("status", "--wait")
         self.assertEqual((status["id"], status["state"], status["failures"]), (self.manifest["migration"], "finished", 0))
 
-    @pytest.mark.quick
     def test_stored_formats(self):
         """MinIO's files are all there, and the catalogue has only some of their keys"""
         layout = json.loads((self.volume / ".minio.sys/format.json").read_text())
@@ -736,8 +752,7 @@ class Release040Takeover(Version5Tests, FixtureCase):
         self.assertLessEqual({"history", "locked", "file/1", "file/2", "later/replaced"}, stored)
         self.assertLessEqual({"later/grüße + 東京", "parts"}, keys - stored)
 
-    @pytest.mark.quick
-    def test_finishes_after_finalization(self):
+    def test_finishes_and_is_reclaimed(self):
         """copied and uncopied objects and MinIO's users work; the take-over finishes, is verified and reclaimed"""
         self.start_paused()
         self.finalize_from_release()
@@ -752,8 +767,7 @@ class Release040Takeover(Version5Tests, FixtureCase):
         self.restart()
         self.check_contents()
 
-    @pytest.mark.quick
-    def test_reclaims_in_steps_before_finalization(self):
+    def test_reclaims_in_steps(self):
         """a reclaim deletes just what the release has copied or recorded as changed, and a second one the rest"""
         self.start_paused()
         # The failures of the release's first pass are still listed.
@@ -771,12 +785,142 @@ class Release040Takeover(Version5Tests, FixtureCase):
         self.check_contents()
 
 
+class Release050(Release040):
+    release, feature_version = "0.5.0", 6
+
+    @pytest.mark.core("releases")
+    @pytest.mark.quick
+    def test_everything_reads_back(self):
+        """all data of 0.5.0 is read, and its policies, locks and IAM identities hold"""
+        self.read_back()
+
+
+class Release050SingleNode(Release040SingleNode):
+    release, feature_version = "0.5.0-all", 6
+
+
+class Release050Disks(Release040Disks):
+    release, feature_version = "0.5.0-disks", 6
+
+    def test_lineage(self):
+        """each replica has recorded a quorum that it was part of"""
+        # The content follows a version and a checksum.
+        lineages = [json.loads(path.read_bytes()[5:]) for path in self.cluster.directory.glob("*/*/lineage")]
+        self.assertEqual([one["confirmed"] in one["known"] for one in lineages], [True] * 3)
+
+
+class Release050Layers(Release040Layers):
+    release, feature_version = "0.5.0-layers", 6
+
+    def test_target_identity(self):
+        """the release's marker stays when a backup is added"""
+        (marker,) = self.target.glob("target-*")
+        written = marker.read_bytes()
+        self.cluster.start(seconds=120)
+        stored_v5.scheduled_backup(self.cluster, self.target)
+        self.assertEqual([path.read_bytes() for path in self.target.glob("target-*")], [written])
+
+
+class Release050Order(FixtureCase):
+    """Two backups, of which the first has the later date."""
+
+    release = "0.5.0-order"
+
+    def make_cluster(self, **settings):
+        return AllInOneCluster("release", **settings)
+
+    def test_newest_backup(self):
+        """a restore chooses the backup that records that it follows the other"""
+        (node,), (first, second), target = self.cluster.nodes, self.manifest["backups"], self.cluster.directory / "backups"
+        self.assertGreater(first, second)
+        self.assertIn(first, (target / second / "follows").read_text())
+        shutil.rmtree(node.data / "coordinator")
+        restored = offline(node, "restore", "--from", target, "--yes")
+        self.assertEqual(restored.returncode, 0, restored.stderr)
+        self.cluster.start(seconds=120)
+        self.assertEqual(differences(self.manifest["objects"], record(self.cluster.s3(), BUCKET)), [])
+
+
+class Release050Takeover(Release040Takeover):
+    release, feature_version = "0.5.0-takeover", 6
+
+
+class Release050Undo(Version5Tests, FixtureCase):
+    """An undo history, which the deletion hold keeps from expiring."""
+
+    release, feature_version, database_count = "0.5.0-undo", 6, 2 + 1
+
+    def make_cluster(self, **settings):
+        return AllInOneCluster("release", **settings)
+
+    def start(self):
+        """It is not healthy, because of the hold."""
+        self.cluster.start(seconds=120)
+        return stored_v6.Check(self, self.cluster, self.manifest["features_v6"])
+
+    def test_before_finalization(self):
+        """removed objects, versions and a bucket come back; the queued event and the upload's condition are kept"""
+        stored = self.start()
+        stored.history()
+        stored.bring_back()
+        stored.deliver_event()
+        stored.complete_upload()
+        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
+
+    def test_after_finalization(self):
+        """the history is restored after finalization, and the objects outlive the rest of it"""
+        stored = self.start()
+        self.finalize_from_release()
+        stored.history()
+        stored.bring_back()
+        self.admin("hold", "release")
+        for bucket in stored_v6.WITH_HISTORY:
+            undo(self.cluster, "purge", bucket)
+        live = [one for objects in stored.stored["before"].values() for one in objects if one["Size"] == stored_v6.CHUNKED]
+        wait_for_chunks(self.cluster, len(live))
+        stored.earlier_objects()
+
+
+class Release050Killed(Version5Tests, FixtureCase):
+    """Killed while only c1 had applied the last acknowledged requests. c3 had caught up by snapshots."""
+
+    release, feature_version, database_count = "0.5.0-killed", 6, 3 * 2 + 1
+
+    def make_cluster(self, **settings):
+        return Cluster("release", 3, 1, 1, "1GiB", REPLICATION_FACTOR=1, **settings)
+
+    def check_contents(self):
+        """With a key that was also created in the last requests."""
+        s3 = s3_client(self.cluster.endpoint, self.manifest["key"]["id"], self.manifest["key"]["secret"])
+        for bucket, expected in self.manifest["buckets"].items():
+            self.assertEqual(differences(expected, record(s3, bucket)), [])
+
+    def test_stored_formats(self):
+        """no log begins at the first entry, that of c3 follows snapshots, and two catalogues lag their logs"""
+        for node in self.cluster.of("coordinator"):
+            logs, lags = range_logs(node.data), node.name != "c1"
+            found = {name: (log.compacted > 0, log.snapshot > 0) for name, log in logs.items()}
+            self.assertEqual(found, dict.fromkeys(("system", "range-1"), (True, node.name == "c3")), node.name)
+            self.assertEqual([count > 0 for count in unapplied_commands(node.data).values()], [lags] * 2, node.name)
+            self.assertEqual("parts" in stored_v5.stored_keys(node.data), not lags, node.name)
+
+    def test_replay(self):
+        """without c1, every acknowledged request is replayed from the logs; c3 serves from its snapshots"""
+        self.cluster.wait_ready([node.start() for node in self.cluster.nodes if node.name != "c1"], seconds=120)
+        self.check_contents()
+        self.start_healthy()
+        make_leader(self.cluster, self.cluster.node("c3"))
+        self.check_contents()
+        self.start_healthy()
+        self.finalize_from_release()
+        self.check_contents()
+
+
 class EveryRelease(unittest.TestCase):
     seconds_max = 1800
 
-    @pytest.mark.quick
     def test_each_fixture_has_tests(self):
-        own = [case for case in FixtureCase.__subclasses__() if case.__module__ == __name__]
+        own = [case for name, case in globals().items() if name.startswith("Release")]
         self.assertCountEqual(
             [f"release-{case.release}.json" for case in own],
             [path.name for path in FIXTURES.glob("release-*.json")],

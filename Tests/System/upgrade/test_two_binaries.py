@@ -4,8 +4,6 @@ The features of the previous release work at every step. Later ones are refused 
 DSTNODE_PREVIOUS may also be an earlier release.
 """
 
-import base64
-import hashlib
 import json
 import os
 import re
@@ -30,8 +28,8 @@ from first_release import FirstReleaseChecks
 from fragments import coded_chunks, inspect, is_coded
 from key_rotation import rotate_encryption_key
 from minio_rights import ALL, deny, document, send
-from raw_s3 import RawS3
-from takeover_case import contents
+from raft_files import catch_up_by_snapshot, make_leader
+from takeover_case import contents, put_all
 from targets import add_target, subscribe
 from undo_case import instant, undo
 from writers import Writers, verify
@@ -39,34 +37,12 @@ from writers import Writers, verify
 NEW = DSTNODE
 OLD = os.environ["DSTNODE_PREVIOUS"]
 OLD_RELEASE = subprocess.check_output([OLD, "--version"], text=True).strip()
-OLD_FEATURES, NEW_FEATURES = {"0.1.0": 2, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5}[OLD_RELEASE], 6
+OLD_FEATURES, NEW_FEATURES = {"0.1.0": 2, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5, "0.5.0": 6}[OLD_RELEASE], 7
 FROM_FIRST_RELEASE = OLD_RELEASE == "0.1.0"
-HAS_VERSION_4, HAS_VERSION_5 = OLD_FEATURES >= 4, OLD_FEATURES >= 5
+HAS_VERSION_4, HAS_VERSION_5, HAS_VERSION_6 = OLD_FEATURES >= 4, OLD_FEATURES >= 5, OLD_FEATURES >= 6
 CONVERTS_SMALL_CHUNKS = HAS_VERSION_4 and not HAS_VERSION_5
-RANGES = {"system", "range-1"}
 FINALIZE_AFTER = 3600
 OLD_OBJECT, OLD_BODY = {"Bucket": "versions", "Key": "old"}, bytes(range(256)) * 100
-# Serialized once: boto3 would take longer over each request than the cluster does.
-ABSENT_KEYS = "".join(f"<Object><Key>{number:01000}</Key></Object>" for number in range(1000))
-DELETE_BODY = f"<Delete><Quiet>true</Quiet>{ABSENT_KEYS}</Delete>".encode()
-DELETE_HEADERS = {"Content-MD5": base64.b64encode(hashlib.md5(DELETE_BODY).digest()).decode()}
-
-
-def delete_absent_keys(raw, bucket):
-    """A megabyte of log that stores nothing. Retries as boto3 does, and raises what wait_until does not catch."""
-    for pause in (0, 0.5, 1, 2, 4):
-        time.sleep(pause)
-        try:
-            response = raw.request("POST", f"/{bucket}?delete", DELETE_HEADERS, DELETE_BODY)
-        except OSError as error:
-            failure = error
-            continue
-        if response.status == 200:
-            return
-        failure = response.body
-        if response.status < 500:
-            break
-    raise RuntimeError(f"DeleteObjects failed: {failure}")
 
 
 class UpgradeCase(FirstReleaseChecks, unittest.TestCase):
@@ -367,40 +343,17 @@ class RollingUpgrade(UpgradeCase):
         others = [node for node in self.cluster.of("coordinator") if node is not follower]
         self.assertNotIn(binary, [node.command[0] for node in others])
         follower.terminate()
-        # The upgraded gateway: the previous release is built unoptimized, and parses large XML slowly.
-        s3 = self.cluster.s3(gateway=-1)
-        raw = RawS3(self.cluster.endpoints[-1], self.cluster.access_key, self.cluster.secret_key)
-        # An entry that the follower lacks in the system range, too.
+        # Entries that the follower lacks, in both ranges.
+        s3 = self.cluster.s3(gateway=-1, attempts=10)
         s3.create_bucket(Bucket=bucket)
-        newest = [max((node.data / "raft-log").glob("*[0-9]*")) for node in others]
-        offsets = [node.log.stat().st_size for node in others]
-
-        def is_compacted():
-            delete_absent_keys(raw, bucket)
-            return not any(segment.exists() for segment in newest)
-
-        def is_sent():
-            logged = "".join(node.log.read_bytes()[at:].decode() for node, at in zip(others, offsets))
-            sent = [line for line in logged.splitlines() if "snapshot sent" in line and identifier in line]
-            return {re.search(r"group=(\S+)", line)[1] for line in sent} == RANGES
-
-        wait_until("the logs are compacted", is_compacted, 180, pause=0)
-        identifier = next(n["id"] for n in self.cluster.status()["nodes"] if n["label"] == follower.name)
-        self.restart(follower, binary)
-        wait_until(f"a snapshot of each range is sent to {follower.name}", is_sent)
+        s3.put_object(Bucket=bucket, Key="missed")
+        follower.command = [binary, "start"]
+        catch_up_by_snapshot(self.cluster, follower)
         self.wait_healthy()
 
     def verify_from(self, leader):
-        """Reads everything back while `leader` leads: it alone has the newest entries."""
-        behind, absent = (node for node in self.cluster.of("coordinator") if node is not leader)
-        behind.terminate()
-        bucket = f"led-by-{leader.name}"
-        s3 = self.cluster.s3(attempts=10)
-        s3.create_bucket(Bucket=bucket)
-        s3.put_object(Bucket=bucket, Key="newest", Body=b"entry")
-        absent.kill()
-        behind.start()
-        self.cluster.wait_ready([behind, *self.cluster.of("gateway")])
+        """Reads everything back while `leader` leads."""
+        make_leader(self.cluster, leader)
         self.verify_all()
         self.check_features()
         self.cluster.start()
@@ -498,6 +451,7 @@ class JoinWithAllRoles(UpgradeCase):
 
 @unittest.skipUnless(HAS_VERSION_5, "needs a release with catalogue replicas on one machine")
 class OneMachine(UpgradeCase):
+    @unittest.skipIf(HAS_VERSION_6, "needs a release that dropped denials")
     def test_stored_policies_from_minio_mean_what_they_say(self):
         cluster = self.cluster = AllInOneCluster("stored-policies", METADATA_RANGES=1)
         self.addCleanup(cluster.close)
@@ -569,6 +523,27 @@ class OneMachine(UpgradeCase):
 
 
 class UndoAfterUpgrade(UpgradeCase):
+    @unittest.skipUnless(HAS_VERSION_6, "needs a release with undo")
+    def test_one_history(self):
+        """each binary restores what the other has removed, before and after finalization"""
+        cluster = self.cluster = AllInOneCluster("undo-upgrade", METADATA_RANGES=1)
+        self.addCleanup(cluster.close)
+        (node,), objects = cluster.nodes, {"small": b"x", "large": content("large", 20 * KIB)}
+        node.command = [OLD, "start"]
+        s3 = cluster.start().s3()
+        s3.create_bucket(Bucket="old")
+        put_all(s3, "old", objects)
+        for binary, finalizes in ((NEW, False), (OLD, False), (NEW, True)):
+            at = instant()
+            s3.delete_object(Bucket="old", Key="large")
+            s3.put_object(Bucket="old", Key="small", Body=b"new")
+            self.restart(node, binary)
+            if finalizes:
+                wait_until("the upgrade is finalized", lambda: cluster.dstnode("upgrade", "finalize").returncode == 0)
+            undo(cluster, "rewind", "old", "--at", at)
+            self.assertEqual(contents(s3, "old"), objects)
+
+    @unittest.skipIf(HAS_VERSION_6, "needs a release without undo")
     def test_off_until_told(self):
         cluster = self.cluster = AllInOneCluster("undo-upgrade", METADATA_RANGES=1)
         self.addCleanup(cluster.close)
@@ -595,7 +570,7 @@ class UndoAfterUpgrade(UpgradeCase):
         self.assertEqual(contents(s3, "old"), objects)
 
 
-@unittest.skipUnless(HAS_VERSION_4, "needs a release with complete backups")
+@unittest.skipUnless(HAS_VERSION_4 and not HAS_VERSION_6, "needs a release with complete backups and no markers")
 class ReleasedTarget(UpgradeCase):
     def run_schedule(self, binary, count=1, seconds_ahead=0):
         """Adds at least `count` backups, and leaves the node running with its schedule."""
