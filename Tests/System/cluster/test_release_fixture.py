@@ -248,6 +248,7 @@ class FixtureCase(unittest.TestCase):
         self.assertEqual({name: got[name] for name in upload["headers"]}, upload["headers"])
 
 
+@pytest.mark.early
 class Release010(FirstReleaseChecks, FixtureCase):
     release = "0.1.0"
 
@@ -257,6 +258,7 @@ class Release010(FirstReleaseChecks, FixtureCase):
         """the objects, keys and open upload of 0.1.0 work"""
         self.read_back()
 
+    @pytest.mark.early
     def test_later_features(self):
         """all data and keys of 0.1.0 work; later features are refused until finalization"""
         (stored,) = (o for o in self.manifest["objects"] if o["bucket"] != BUCKET)
@@ -310,6 +312,7 @@ class Release020(FixtureCase):
         """all data of 0.2.0 is read, and its policies and locks hold"""
         self.read_back()
 
+    @pytest.mark.early
     def test_later_features(self):
         """all data of 0.2.0 is read, and its policies and locks hold, before and after finalization"""
         self.check_unfinalized(feature_version=3)
@@ -346,6 +349,7 @@ class Release020(FixtureCase):
             cluster.node(name).kill()
         self.check_objects(cluster.s3())
 
+    @pytest.mark.early
     def test_backup(self):
         """the backup of 0.2.0 is verified, and restored after the loss of all coordinators"""
         cluster, first = self.cluster, self.cluster.node("c1")
@@ -447,6 +451,7 @@ class Version4Tests:
         self.assertEqual([one["id"] for one in self.admin("backup", "list")["backups"]], [self.manifest["backup"]])
         self.check_degraded_reads()
 
+    @pytest.mark.early
     def test_backup_with_data(self):
         """the backup is verified, and restored into a new cluster with other secrets"""
         backups, key = self.cluster.directory / "backups", self.encryption_key()
@@ -538,6 +543,7 @@ class Version5Tests:
     # Catalogue files and chunk indexes.
     database_count = None
 
+    @pytest.mark.early
     def test_page_checksums(self):
         """every catalogue file and chunk index has page checksums, which the current code accepts"""
         files = stored_v5.database_files(self.cluster.directory)
@@ -572,6 +578,7 @@ class Release040SingleNode(Version5Tests, SingleNodeTests, FixtureCase):
         return [disk for disk in self.manifest["fragments"] if disk not in replicas][:2]
 
 
+@pytest.mark.early
 class Release040Disks(Version5Tests, FixtureCase):
     """Catalogue replicas on three of four disks, and both stripe layouts without DST_TEST_CODED_BYTES_MIN."""
 
@@ -595,6 +602,7 @@ class Release040Disks(Version5Tests, FixtureCase):
         self.assertEqual(s3.get_object(Bucket=BUCKET, Key="new")["Body"].read(), b"new")
         s3.delete_object(Bucket=BUCKET, Key="new")
 
+    @pytest.mark.early
     def test_stored_formats(self):
         """three disks have a replica and the secrets, and only the small chunk's last stripe is split"""
         directory, block = self.cluster.directory, 64 * 1024 + 16
@@ -619,6 +627,7 @@ class Release040Disks(Version5Tests, FixtureCase):
         self.check_without(lost)
         self.assertGreater(Scrape(self.cluster.nodes[0]).value("dst_erasure_reconstructed_blocks_total"), 0)
 
+    @pytest.mark.early
     def test_without_the_first_disk(self):
         """before finalization, the release's copies of the catalogue and the secrets replace the originals"""
         self.check_without(next(self.cluster.directory.glob("*/coordinator")).parent.name)
@@ -654,6 +663,7 @@ class Release040Layers(Version5Tests, FixtureCase):
             self.succeed(restored.nodes[0], "backup", "restore", self.target, "--id", backup, **settings)
             self.assertEqual(differences(expected, record(restored.s3(), BUCKET)), [])
 
+    @pytest.mark.early
     def test_backups(self):
         """every backup of the chain is verified, and the last is restored with its data"""
         ids = [backup["id"] for backup in self.manifest["backups"]]
@@ -699,6 +709,7 @@ class Release040Layers(Version5Tests, FixtureCase):
         self.check_restore(after["id"], expected)
 
 
+@pytest.mark.early
 class Release040Takeover(Version5Tests, FixtureCase):
     """A paused take-over, with the volume that MinIO wrote."""
 
@@ -740,6 +751,7 @@ class Release040Takeover(Version5Tests, FixtureCase):
         status = self.migrate("status", "--wait")
         self.assertEqual((status["id"], status["state"], status["failures"]), (self.manifest["migration"], "finished", 0))
 
+    @pytest.mark.early
     def test_stored_formats(self):
         """MinIO's files are all there, and the catalogue has only some of their keys"""
         layout = json.loads((self.volume / ".minio.sys/format.json").read_text())
@@ -752,6 +764,7 @@ class Release040Takeover(Version5Tests, FixtureCase):
         self.assertLessEqual({"history", "locked", "file/1", "file/2", "later/replaced"}, stored)
         self.assertLessEqual({"later/grüße + 東京", "parts"}, keys - stored)
 
+    @pytest.mark.early
     def test_finishes_and_is_reclaimed(self):
         """copied and uncopied objects and MinIO's users work; the take-over finishes, is verified and reclaimed"""
         self.start_paused()
@@ -767,6 +780,7 @@ class Release040Takeover(Version5Tests, FixtureCase):
         self.restart()
         self.check_contents()
 
+    @pytest.mark.early
     def test_reclaims_in_steps(self):
         """a reclaim deletes just what the release has copied or recorded as changed, and a second one the rest"""
         self.start_paused()
@@ -845,6 +859,7 @@ class Release050Takeover(Release040Takeover):
     release, feature_version = "0.5.0-takeover", 6
 
 
+@pytest.mark.early
 class Release050Undo(Version5Tests, FixtureCase):
     """An undo history, which the deletion hold keeps from expiring."""
 
@@ -881,6 +896,7 @@ class Release050Undo(Version5Tests, FixtureCase):
         stored.earlier_objects()
 
 
+@pytest.mark.early
 class Release050Killed(Version5Tests, FixtureCase):
     """Killed while only c1 had applied the last acknowledged requests. c3 had caught up by snapshots."""
 
@@ -895,6 +911,7 @@ class Release050Killed(Version5Tests, FixtureCase):
         for bucket, expected in self.manifest["buckets"].items():
             self.assertEqual(differences(expected, record(s3, bucket)), [])
 
+    @pytest.mark.early
     def test_stored_formats(self):
         """no log begins at the first entry, that of c3 follows snapshots, and two catalogues lag their logs"""
         for node in self.cluster.of("coordinator"):
@@ -919,6 +936,7 @@ class Release050Killed(Version5Tests, FixtureCase):
 class EveryRelease(unittest.TestCase):
     seconds_max = 1800
 
+    @pytest.mark.early
     def test_each_fixture_has_tests(self):
         own = [case for name, case in globals().items() if name.startswith("Release")]
         self.assertCountEqual(
