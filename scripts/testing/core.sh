@@ -23,20 +23,24 @@ core_tools() {
 # required_tests quick|core: first the Swift tests and simulations, which take all cores, and then the tests
 # that wait for real time, which would time out beside them.
 required_tests() {
-    local markers=quick files
+    local markers=quick scripts=:
     if [ "$1" = core ]; then
-        markers='quick or core'
+        markers='quick or core' scripts='step core-scripts marked_tests core Tests/Deploy cloud/tests'
         core_tools
     fi
-    mapfile -t files < <(marked_files "${markers/ or /|}" Tests cloud/tests | grep -v ^Tests/System/proof/)
-    together 'unit_tests; fuzz_tests' 'scenarios quick'
-    together 'socket_tests; power_cuts' "step $1 marked_tests '$markers' ${files[*]}"
+    together unit_tests 'scenarios quick; fuzz_tests'
+    together socket_tests "step $1 marked_tests '$markers' Tests/System; $scripts; power_cuts"
     # Elsewhere than in CI, a test may skip for lack of a tool.
     [ "$1:${CI:-}" != core:true ] ||
-        step evidence "$PYTHON" Tests/System/project/evidence.py "$LOGS"/{core,power-cuts}.log
+        step evidence "$PYTHON" Tests/System/project/evidence.py "$LOGS"/{core,core-scripts,power-cuts}.log
 }
 
-# marked_tests MARKERS FILE...: lists the tests that passed, for evidence.py.
-marked_tests() { "$PYTHON" -m pytest "${PYTEST_OPTIONS[@]}" -rpfEs -n "${TEST_JOBS:-$((JOBS - 1))}" -m "$@"; }
+# marked_tests MARKERS DIRECTORY...: imports only the files with these markers, since the others need more
+# tools. Lists the tests that passed, for evidence.py.
+marked_tests() {
+    local files
+    mapfile -t files < <(marked_files "${1/ or /|}" "${@:2}" | grep -v ^Tests/System/proof/)
+    "$PYTHON" -m pytest "${PYTEST_OPTIONS[@]}" -rpfEs -n "${TEST_JOBS:-$((JOBS - 1))}" -m "$1" "${files[@]}"
+}
 
 power_cuts() { step power-cuts root_pytest Tests/System/proof -rpfEs -m 'quick or core'; }
