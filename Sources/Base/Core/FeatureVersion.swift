@@ -16,4 +16,6 @@ package enum FeatureVersion {
     package static let upkeep = 6
     /// Release 0.5.0: the history of removed versions.
     package static let undo = 6
+    /// Release 0.6.0: typed fields beside the texts in stored results and a migration's progress.
+    package static let typedCauses = 7
 }

@@ -1665,6 +1665,22 @@ package nonisolated struct ProtoRangeResult: @unchecked Sendable {
   /// Clears the value of `purged`. Subsequent reads from it will return its default value.
   package mutating func clearPurged() {_uniqueStorage()._purged = nil}
 
+  /// Both since feature version 7.
+  package var partNumber: UInt32 {
+    get {_storage._partNumber ?? 0}
+    set {_uniqueStorage()._partNumber = newValue}
+  }
+  /// Returns true if `partNumber` has been explicitly set.
+  package var hasPartNumber: Bool {_storage._partNumber != nil}
+  /// Clears the value of `partNumber`. Subsequent reads from it will return its default value.
+  package mutating func clearPartNumber() {_uniqueStorage()._partNumber = nil}
+
+  /// with INVALID_BUCKET_STATE, of an import
+  package var isNeverVersioned: Bool {
+    get {_storage._isNeverVersioned}
+    set {_uniqueStorage()._isNeverVersioned = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -5397,7 +5413,7 @@ nonisolated extension ProtoDeleteOutcome: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeResult"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}head\0\u{3}deleted_count\0\u{3}forgotten_before_ms\0\u{1}findings\0\u{1}versioning\0\u{1}version\0\u{3}default_retention\0\u{1}outcomes\0\u{1}marker\0\u{3}null_sequence\0\u{3}is_lock_enabled\0\u{3}future_fence_s\0\u{2}\u{1a}restore\0\u{1}purged\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}head\0\u{3}deleted_count\0\u{3}forgotten_before_ms\0\u{1}findings\0\u{1}versioning\0\u{1}version\0\u{3}default_retention\0\u{1}outcomes\0\u{1}marker\0\u{3}null_sequence\0\u{3}is_lock_enabled\0\u{3}future_fence_s\0\u{2}\u{1a}restore\0\u{1}purged\0\u{3}part_number\0\u{3}is_never_versioned\0")
 
   fileprivate class _StorageClass {
     var _failure: ProtoCatalogueFailure = .none
@@ -5416,6 +5432,8 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
     var _restore: ProtoRestoreState? = nil
     var _futureFenceS: UInt32 = 0
     var _purged: ProtoHistoryTotals? = nil
+    var _partNumber: UInt32? = nil
+    var _isNeverVersioned: Bool = false
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -5442,6 +5460,8 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
       _restore = source._restore
       _futureFenceS = source._futureFenceS
       _purged = source._purged
+      _partNumber = source._partNumber
+      _isNeverVersioned = source._isNeverVersioned
     }
   }
 
@@ -5476,6 +5496,8 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
         case 14: try { try decoder.decodeSingularUInt32Field(value: &_storage._futureFenceS) }()
         case 40: try { try decoder.decodeSingularMessageField(value: &_storage._restore) }()
         case 41: try { try decoder.decodeSingularMessageField(value: &_storage._purged) }()
+        case 42: try { try decoder.decodeSingularUInt32Field(value: &_storage._partNumber) }()
+        case 43: try { try decoder.decodeSingularBoolField(value: &_storage._isNeverVersioned) }()
         default: break
         }
       }
@@ -5536,6 +5558,12 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
       try { if let v = _storage._purged {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 41)
       } }()
+      try { if let v = _storage._partNumber {
+        try visitor.visitSingularUInt32Field(value: v, fieldNumber: 42)
+      } }()
+      if _storage._isNeverVersioned != false {
+        try visitor.visitSingularBoolField(value: _storage._isNeverVersioned, fieldNumber: 43)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -5561,6 +5589,8 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
         if _storage._restore != rhs_storage._restore {return false}
         if _storage._futureFenceS != rhs_storage._futureFenceS {return false}
         if _storage._purged != rhs_storage._purged {return false}
+        if _storage._partNumber != rhs_storage._partNumber {return false}
+        if _storage._isNeverVersioned != rhs_storage._isNeverVersioned {return false}
         return true
       }
       if !storagesAreEqual {return false}

@@ -538,6 +538,12 @@ package nonisolated struct ProtoHeartbeatRequest: @unchecked Sendable {
     set {_uniqueStorage()._canEvictChunks = newValue}
   }
 
+  /// `problems` with their kinds; not from release 0.5.0
+  package var typedProblems: [ProtoNodeProblem] {
+    get {_storage._typedProblems}
+    set {_uniqueStorage()._typedProblems = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -1153,7 +1159,56 @@ package nonisolated struct ProtoNodeProblem: Sendable {
 
   package var text: String = String()
 
+  package var kind: ProtoNodeProblem.Kind = .unspecified
+
+  /// DISK_OUT_OF_SERVICE: its path on the node's machine
+  package var disk: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum Kind: SwiftProtobuf.Enum, Swift.CaseIterable {
+    package typealias RawValue = Int
+
+    /// the node or the leader runs release 0.5.0
+    case unspecified // = 0
+    case other // = 1
+    case starting // = 2
+    case diskOutOfService // = 3
+    case UNRECOGNIZED(Int)
+
+    package init() {
+      self = .unspecified
+    }
+
+    package init?(rawValue: Int) {
+      switch rawValue {
+      case 0: self = .unspecified
+      case 1: self = .other
+      case 2: self = .starting
+      case 3: self = .diskOutOfService
+      default: self = .UNRECOGNIZED(rawValue)
+      }
+    }
+
+    package var rawValue: Int {
+      switch self {
+      case .unspecified: return 0
+      case .other: return 1
+      case .starting: return 2
+      case .diskOutOfService: return 3
+      case .UNRECOGNIZED(let i): return i
+      }
+    }
+
+    // The compiler won't synthesize support with the UNRECOGNIZED case.
+    package static let allCases: [ProtoNodeProblem.Kind] = [
+      .unspecified,
+      .other,
+      .starting,
+      .diskOutOfService,
+    ]
+
+  }
 
   package init() {}
 }
@@ -1540,7 +1595,7 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeartbeatRequest"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}cancels_drain\0\u{3}is_below_reserve\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0\u{2}\u{2}notes\0\u{3}file_system_free_bytes\0\u{3}replicated_percent\0\u{3}padding_percent\0\u{3}undo_window_ms\0\u{1}pressure\0\u{3}can_evict_chunks\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}cancels_drain\0\u{3}is_below_reserve\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0\u{2}\u{2}notes\0\u{3}file_system_free_bytes\0\u{3}replicated_percent\0\u{3}padding_percent\0\u{3}undo_window_ms\0\u{1}pressure\0\u{3}can_evict_chunks\0\u{3}typed_problems\0")
 
   fileprivate class _StorageClass {
     var _node: ProtoNode? = nil
@@ -1569,6 +1624,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
     var _undoWindowMs: Int64? = nil
     var _pressure: ProtoSpacePressure = .none
     var _canEvictChunks: Bool = false
+    var _typedProblems: [ProtoNodeProblem] = []
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1605,6 +1661,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
       _undoWindowMs = source._undoWindowMs
       _pressure = source._pressure
       _canEvictChunks = source._canEvictChunks
+      _typedProblems = source._typedProblems
     }
   }
 
@@ -1649,6 +1706,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
         case 25: try { try decoder.decodeSingularInt64Field(value: &_storage._undoWindowMs) }()
         case 26: try { try decoder.decodeSingularEnumField(value: &_storage._pressure) }()
         case 27: try { try decoder.decodeSingularBoolField(value: &_storage._canEvictChunks) }()
+        case 28: try { try decoder.decodeRepeatedMessageField(value: &_storage._typedProblems) }()
         default: break
         }
       }
@@ -1739,6 +1797,9 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
       if _storage._canEvictChunks != false {
         try visitor.visitSingularBoolField(value: _storage._canEvictChunks, fieldNumber: 27)
       }
+      if !_storage._typedProblems.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._typedProblems, fieldNumber: 28)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1774,6 +1835,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
         if _storage._undoWindowMs != rhs_storage._undoWindowMs {return false}
         if _storage._pressure != rhs_storage._pressure {return false}
         if _storage._canEvictChunks != rhs_storage._canEvictChunks {return false}
+        if _storage._typedProblems != rhs_storage._typedProblems {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -2775,7 +2837,7 @@ nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension ProtoNodeProblem: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NodeProblem"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}text\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}text\0\u{1}kind\0\u{1}disk\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2785,6 +2847,8 @@ nonisolated extension ProtoNodeProblem: SwiftProtobuf.Message, SwiftProtobuf._Me
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBytesField(value: &self.node) }()
       case 2: try { try decoder.decodeSingularStringField(value: &self.text) }()
+      case 3: try { try decoder.decodeSingularEnumField(value: &self.kind) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.disk) }()
       default: break
       }
     }
@@ -2797,13 +2861,25 @@ nonisolated extension ProtoNodeProblem: SwiftProtobuf.Message, SwiftProtobuf._Me
     if !self.text.isEmpty {
       try visitor.visitSingularStringField(value: self.text, fieldNumber: 2)
     }
+    if self.kind != .unspecified {
+      try visitor.visitSingularEnumField(value: self.kind, fieldNumber: 3)
+    }
+    if !self.disk.isEmpty {
+      try visitor.visitSingularStringField(value: self.disk, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: ProtoNodeProblem, rhs: ProtoNodeProblem) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs.text != rhs.text {return false}
+    if lhs.kind != rhs.kind {return false}
+    if lhs.disk != rhs.disk {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
+}
+
+nonisolated extension ProtoNodeProblem.Kind: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0KIND_UNSPECIFIED\0\u{1}KIND_OTHER\0\u{1}KIND_STARTING\0\u{1}KIND_DISK_OUT_OF_SERVICE\0")
 }

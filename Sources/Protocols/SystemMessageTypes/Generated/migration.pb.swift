@@ -427,7 +427,55 @@ package nonisolated struct ProtoMigrationProgress: @unchecked Sendable {
     set {_uniqueStorage()._succeededMs = newValue}
   }
 
+  /// since feature version 7
+  package var obstacleKind: ProtoMigrationProgress.ObstacleKind {
+    get {_storage._obstacleKind}
+    set {_uniqueStorage()._obstacleKind = newValue}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package nonisolated enum ObstacleKind: SwiftProtobuf.Enum, Swift.CaseIterable {
+    package typealias RawValue = Int
+    case unspecified // = 0
+    case other // = 1
+    case paused // = 2
+    case lacksSpace // = 3
+    case UNRECOGNIZED(Int)
+
+    package init() {
+      self = .unspecified
+    }
+
+    package init?(rawValue: Int) {
+      switch rawValue {
+      case 0: self = .unspecified
+      case 1: self = .other
+      case 2: self = .paused
+      case 3: self = .lacksSpace
+      default: self = .UNRECOGNIZED(rawValue)
+      }
+    }
+
+    package var rawValue: Int {
+      switch self {
+      case .unspecified: return 0
+      case .other: return 1
+      case .paused: return 2
+      case .lacksSpace: return 3
+      case .UNRECOGNIZED(let i): return i
+      }
+    }
+
+    // The compiler won't synthesize support with the UNRECOGNIZED case.
+    package static let allCases: [ProtoMigrationProgress.ObstacleKind] = [
+      .unspecified,
+      .other,
+      .paused,
+      .lacksSpace,
+    ]
+
+  }
 
   package init() {}
 
@@ -1357,7 +1405,7 @@ nonisolated extension ProtoMigrationSize: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoMigrationProgress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationProgress"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}pass\0\u{3}last_pass\0\u{1}total\0\u{1}copied\0\u{1}failures\0\u{3}failed_buckets\0\u{3}bytes_per_second\0\u{3}versions_per_second\0\u{1}obstacle\0\u{3}obstacle_since_ms\0\u{3}opened_request\0\u{3}succeeded_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}pass\0\u{3}last_pass\0\u{1}total\0\u{1}copied\0\u{1}failures\0\u{3}failed_buckets\0\u{3}bytes_per_second\0\u{3}versions_per_second\0\u{1}obstacle\0\u{3}obstacle_since_ms\0\u{3}opened_request\0\u{3}succeeded_ms\0\u{3}obstacle_kind\0")
 
   fileprivate class _StorageClass {
     var _pass: ProtoMigrationPass? = nil
@@ -1372,6 +1420,7 @@ nonisolated extension ProtoMigrationProgress: SwiftProtobuf.Message, SwiftProtob
     var _obstacleSinceMs: Int64 = 0
     var _openedRequest: UInt64 = 0
     var _succeededMs: Int64 = 0
+    var _obstacleKind: ProtoMigrationProgress.ObstacleKind = .unspecified
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1394,6 +1443,7 @@ nonisolated extension ProtoMigrationProgress: SwiftProtobuf.Message, SwiftProtob
       _obstacleSinceMs = source._obstacleSinceMs
       _openedRequest = source._openedRequest
       _succeededMs = source._succeededMs
+      _obstacleKind = source._obstacleKind
     }
   }
 
@@ -1424,6 +1474,7 @@ nonisolated extension ProtoMigrationProgress: SwiftProtobuf.Message, SwiftProtob
         case 10: try { try decoder.decodeSingularInt64Field(value: &_storage._obstacleSinceMs) }()
         case 11: try { try decoder.decodeSingularUInt64Field(value: &_storage._openedRequest) }()
         case 12: try { try decoder.decodeSingularInt64Field(value: &_storage._succeededMs) }()
+        case 13: try { try decoder.decodeSingularEnumField(value: &_storage._obstacleKind) }()
         default: break
         }
       }
@@ -1472,6 +1523,9 @@ nonisolated extension ProtoMigrationProgress: SwiftProtobuf.Message, SwiftProtob
       if _storage._succeededMs != 0 {
         try visitor.visitSingularInt64Field(value: _storage._succeededMs, fieldNumber: 12)
       }
+      if _storage._obstacleKind != .unspecified {
+        try visitor.visitSingularEnumField(value: _storage._obstacleKind, fieldNumber: 13)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1493,6 +1547,7 @@ nonisolated extension ProtoMigrationProgress: SwiftProtobuf.Message, SwiftProtob
         if _storage._obstacleSinceMs != rhs_storage._obstacleSinceMs {return false}
         if _storage._openedRequest != rhs_storage._openedRequest {return false}
         if _storage._succeededMs != rhs_storage._succeededMs {return false}
+        if _storage._obstacleKind != rhs_storage._obstacleKind {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -1500,6 +1555,10 @@ nonisolated extension ProtoMigrationProgress: SwiftProtobuf.Message, SwiftProtob
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
+}
+
+nonisolated extension ProtoMigrationProgress.ObstacleKind: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0OBSTACLE_KIND_UNSPECIFIED\0\u{1}OBSTACLE_KIND_OTHER\0\u{1}OBSTACLE_KIND_PAUSED\0\u{1}OBSTACLE_KIND_LACKS_SPACE\0")
 }
 
 nonisolated extension ProtoMigrationLease: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {

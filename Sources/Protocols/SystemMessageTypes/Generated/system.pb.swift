@@ -2589,6 +2589,9 @@ package nonisolated struct ProtoSystemResult: Sendable {
   /// renew_lease: the count after the command
   package var backupRenewals: UInt64 = 0
 
+  /// with TOO_MANY; since feature version 7
+  package var isDocumentsFull: Bool = false
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -7352,7 +7355,7 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemResult"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}epoch\0\u{1}revision\0\u{1}bucket\0\u{3}forgotten_before_ms\0\u{3}backup_renewals\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}epoch\0\u{1}revision\0\u{1}bucket\0\u{3}forgotten_before_ms\0\u{3}backup_renewals\0\u{3}is_documents_full\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -7367,6 +7370,7 @@ nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._M
       case 5: try { try decoder.decodeSingularMessageField(value: &self._bucket) }()
       case 6: try { try decoder.decodeSingularInt64Field(value: &self.forgottenBeforeMs) }()
       case 7: try { try decoder.decodeSingularUInt64Field(value: &self.backupRenewals) }()
+      case 8: try { try decoder.decodeSingularBoolField(value: &self.isDocumentsFull) }()
       default: break
       }
     }
@@ -7398,6 +7402,9 @@ nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._M
     if self.backupRenewals != 0 {
       try visitor.visitSingularUInt64Field(value: self.backupRenewals, fieldNumber: 7)
     }
+    if self.isDocumentsFull != false {
+      try visitor.visitSingularBoolField(value: self.isDocumentsFull, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -7409,6 +7416,7 @@ nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs._bucket != rhs._bucket {return false}
     if lhs.forgottenBeforeMs != rhs.forgottenBeforeMs {return false}
     if lhs.backupRenewals != rhs.backupRenewals {return false}
+    if lhs.isDocumentsFull != rhs.isDocumentsFull {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
