@@ -20,11 +20,6 @@ ROOT = Path(__file__).resolve().parents[3]
 # The role and the signature of each metric that a cluster of each release exports.
 RELEASED = sorted(ROOT.glob("Tests/Fixtures/release-*-metrics.txt"))
 RANGES = ["system", "range-1", "range-2"]
-DEPRECATED = {
-    f"dst_raft_{subject}_microseconds_{figure}"
-    for subject in ("log_sync", "proposal")
-    for figure in ("total", "p99")
-}
 
 
 def promtool(text):
@@ -93,18 +88,13 @@ class Metrics(ClusterCase):
         self.succeed("scrub", "start")
 
     def test_promtool(self):
-        """every metric has HELP, and promtool objects only to the four deprecated names"""
+        """every metric has HELP, and promtool objects to none"""
         self.bucket()
         for node in self.cluster.nodes:
             with self.subTest(node.name):
                 scrape = Scrape(node)
                 self.assertEqual(scrape.helps.keys(), scrape.types.keys())
-                old = {name for name, text in scrape.helps.items() if text.startswith("Deprecated")}
-                self.assertEqual(old, DEPRECATED if node.role == "coordinator" else set())
-                self.assertCountEqual(
-                    promtool(scrape.text),
-                    [f'{name} use base unit "seconds" instead of "microseconds"' for name in old],
-                )
+                self.assertCountEqual(promtool(scrape.text), [])
                 series = [(name, *sorted(labels.items())) for name, labels, _ in scrape.samples]
                 self.assertEqual(len(series), len(set(series)), "a series appears twice")
 
@@ -164,7 +154,7 @@ class Metrics(ClusterCase):
         self.assertGreater(gateway.value("dst_gateway_memory_limit_bytes"), 0)
 
     def test_proposals(self):
-        """catalogue writes are counted and timed, in microseconds and in seconds alike"""
+        """catalogue writes are counted and timed"""
         bucket, s3 = self.bucket(), self.cluster.s3()
 
         def proposals():
@@ -174,12 +164,9 @@ class Metrics(ClusterCase):
         for number in range(20):
             s3.put_object(Bucket=bucket, Key=f"{number}", Body=b"x")
         wait_until("20 proposals", lambda: proposals() >= before + 20)
-        self.assertGreater(self.highest("dst_raft_proposal_microseconds_total"), 0)
-        self.assertGreater(self.highest("dst_raft_proposal_microseconds_p99"), 0)
+        self.assertGreater(self.highest("dst_raft_proposal_seconds_total"), 0)
+        self.assertGreater(self.highest("dst_raft_proposal_seconds_p99"), 0)
         for scrape in self.coordinators():
-            for name in DEPRECATED:
-                twin = name.replace("microseconds", "seconds")
-                self.assertAlmostEqual(scrape.value(name) / 1e6, scrape.value(twin))
             self.assertEqual(
                 scrape.value("dst_raft_proposal_duration_seconds_count"),
                 scrape.value("dst_raft_proposals_total"),

@@ -25,7 +25,6 @@ import Testing
         }
         #expect(lines.contains(#"dst_x_duration_seconds_sum{node="n"} 120.0"#))
         #expect(lines.contains(#"dst_x_seconds_total{node="n"} 120.0"#))
-        #expect(lines.contains(#"dst_x_microseconds_total{node="n"} 120000000.0"#))
     }
 
     @Test func `without a quorum, unknown metrics are omitted`() {

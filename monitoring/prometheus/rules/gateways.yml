@@ -2,11 +2,10 @@
 groups:
   - name: dstorage-gateways
     rules:
-      # A gateway of release 0.1.0 lacks dst_gateway_ready, and counts as ready.
       - alert: DstorageNoGatewayReady
         expr: |
           count by (cluster) (up{job="dstorage"} == 1)
-          unless count by (cluster) (dst_s3_requests_in_flight unless dst_gateway_ready == 0)
+          unless count by (cluster) (dst_gateway_ready == 1)
         for: 2m
         labels: {severity: critical}
         annotations:

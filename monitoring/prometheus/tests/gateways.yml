@@ -7,9 +7,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'up{cluster="a",instance="c1",job="dstorage"}', values: '1x9'}
-      - {series: 'dst_s3_requests_in_flight{cluster="a",node="g1"}', values: '0 stale'}
       - {series: 'dst_gateway_ready{cluster="a",node="g1"}', values: '1 stale'}
-      - {series: 'dst_s3_requests_in_flight{cluster="a",node="g2"}', values: '0x9'}
       - {series: 'dst_gateway_ready{cluster="a",node="g2"}', values: '1 1 0 0 0 1'}
     alert_rule_test:
       - {eval_time: 3m, alertname: DstorageNoGatewayReady, exp_alerts: []}
@@ -21,14 +19,6 @@ tests:
               summary: No gateway is ready to serve S3 requests.
               runbook_url: file:///usr/share/doc/dstnode/operate/runbook.md#dstoragenogatewayready
       - {eval_time: 5m, alertname: DstorageNoGatewayReady, exp_alerts: []}
-
-  - name: a gateway of release 0.1.0 counts as ready
-    interval: 1m
-    input_series:
-      - {series: 'up{cluster="a",instance="g1",job="dstorage"}', values: '1x9'}
-      - {series: 'dst_s3_requests_in_flight{cluster="a",node="g1"}', values: '0x9'}
-    alert_rule_test:
-      - {eval_time: 9m, alertname: DstorageNoGatewayReady, exp_alerts: []}
 
   - name: a gateway stays unready
     interval: 1m

@@ -23,11 +23,7 @@ final class ConsensusMetrics: Sendable {
     /// To be called once, when the node has opened its groups.
     func observe(_ host: RaftHost) {
         base.metrics.add { [self] in
-            // NODE_TYPE=all never had the deprecated names, which promtool rejects.
-            let own = Self.samples(of: host.metrics).filter {
-                base.shared == nil || !$0.name.contains("microseconds")
-            }
-            return own + host.groupMetrics.flatMap(Self.samples)
+            Self.samples(of: host.metrics) + host.groupMetrics.flatMap(Self.samples)
                 + replicas.withLock { $0 }
         }
         opened.continuation.yield(host)
@@ -118,7 +114,7 @@ final class ConsensusMetrics: Sendable {
         return all
     }
 
-    /// A histogram, the two released metrics in microseconds, and their equivalents in seconds.
+    /// A histogram, the total time and the 99th percentile.
     static func samples(named name: String, of latency: LatencyCounts) -> [MetricRegistry.Sample] {
         let total = Double(latency.totalMicroseconds)
         let p99 = Double(latency.quantile(0.99))
@@ -133,8 +129,6 @@ final class ConsensusMetrics: Sendable {
             Sample(name + ".duration.seconds", [], value: histogram),
             Sample(name + ".seconds", [], total / 1e6, isCounter: true),
             Sample(name + ".seconds.p99", [], p99 / 1e6),
-            Sample(name + ".microseconds", [], total, isCounter: true),
-            Sample(name + ".microseconds.p99", [], p99),
         ]
     }
 }

@@ -32,13 +32,6 @@ struct MetricDescription: Sendable {
     static func histogram(_ name: String, by labels: String..., help: String) -> Self {
         Self(name: name, kind: .histogram, labels: labels, help: help)
     }
-
-    /// The released twin of this metric, which has `microseconds` in place of `seconds`.
-    var deprecatedTwin: Self {
-        Self(
-            name: name.replacing("_seconds", with: "_microseconds"), kind: kind, labels: labels,
-            help: "Deprecated: use `\(name)`, the same value in seconds.")
-    }
 }
 
 /// Every metric that any role exports.
@@ -46,7 +39,7 @@ enum MetricDescriptions {
     static let sections = [
         node, process, discovery, requests, gateway, cluster, systemLeader, raft, catalogue,
         lifecycleRules, targets, deliveries,
-        maintenance, storage, storageMaintenance, deprecated,
+        maintenance, storage, storageMaintenance,
     ]
 
     static let byName = Dictionary(

@@ -224,14 +224,4 @@ extension MetricDescriptions {
                 "dst_feature_version",
                 help: "The active feature version. Absent without contact with the leader."),
         ])
-
-    static let deprecated = MetricDescription.Section(
-        title: "Deprecated",
-        scope: """
-            Coordinators. These names of release 0.1.0 are not in base units, and are all that \
-            `promtool check metrics` reports.
-            """,
-        metrics: raft.metrics.filter {
-            $0.name.hasSuffix("_seconds_total") || $0.name.hasSuffix("_seconds_p99")
-        }.map(\.deprecatedTwin))
 }
