@@ -7,7 +7,7 @@ from test_scripts import CLOUD, ScriptCase
 GCLOUD = r"""
 case $3/$4 in
 get-health/c1-gateway) awk '{ print $1 "," ($2 == "unjoined" ? "UNHEALTHY" : "HEALTHY") }' "$D/group" ;;
-*/describe) echo "OPPORTUNISTIC,$TEMPLATE" ;;
+*/describe) echo "$TEMPLATE" ;;
 */list-instances)
     awk '{ print $1 "," ($3 ? $3 : "NONE") ",HEALTHY," $2 }' "$D/group"
     sed -i /DELETING/d "$D/group" ;;

@@ -7,7 +7,7 @@ from test_scripts import CLOUD, ScriptCase
 GCLOUD = r"""
 template=$(cat "$D/template")
 case $4 in
-describe) echo "${POLICY:-OPPORTUNISTIC},$template" ;;
+describe) echo "$template" ;;
 list-instances)
     for file in "$D"/machines/*; do
         echo "${file##*/},$(head -n 1 "$file")"
@@ -80,15 +80,6 @@ class GcpRollTests(ScriptCase):
         self.assertEqual(self.steps(), ["status", "b", "status", "c", "status"])
         self.assertEqual(self.roll("new", "--outdated").returncode, 0)
         self.assertEqual(self.steps(), ["status"])
-
-    def test_a_group_that_updates_itself_is_only_awaited(self):
-        done = self.roll("new", POLICY="PROACTIVE", DST_ROLL_START_TIMEOUT="0")
-        self.assertEqual((done.returncode, self.steps()), (1, []))
-        self.assertIn("a,NONE,HEALTHY,old", done.stderr)
-        for name in "abc":
-            self.machine(name, "VERIFYING,,new\nNONE,HEALTHY,new")
-        done = self.roll("new", POLICY="PROACTIVE")
-        self.assertEqual((done.returncode, self.steps()), (0, ["status"]), done.stderr)
 
     def test_an_unhealthy_cluster_stops_it_with_the_reason(self):
         self.stand_in("status", 'echo 2 copies missing; ! grep -q instances=a "$D/calls"')

@@ -43,8 +43,7 @@ def check_tarball_upgrade(test, name):
 
     test.assertIn("Intel Corporation", shell("cat /usr/libexec/dstnode/copyright.isa-l").stdout)
     version = shell("dstnode-*/bin/dstnode --version").stdout
-    shell("mkdir /usr/lib/dstnode; touch /usr/lib/dstnode/{dstnode,libisal.so.2}")
-    shell("sh dstnode-*/install; test ! -e /usr/lib/dstnode")
+    shell("sh dstnode-*/install")
     refused = shell("truncate --size 0 dstnode-*/bin/libisal.so.2; sh dstnode-*/install", check=False)
     test.assertEqual(refused.returncode, 1)
     test.assertIn("nothing was replaced", refused.stderr)

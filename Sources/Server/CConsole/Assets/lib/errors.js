@@ -60,7 +60,7 @@ export class ApiError extends Error {
 		this.document = undefined
 	}
 
-	/** Tells apart errors that share a code. Release 0.2.0 sends none. */
+	/** Tells apart errors that share a code. */
 	get reason() {
 		return childText(this.document, 'Reason')
 	}

@@ -39,7 +39,7 @@ export async function readCaller() {
 }
 
 /**
- * If the gateway cannot tell, as release 0.2.0 cannot, all is offered and may be refused later.
+ * If the gateway cannot tell, as without a quorum, all is offered and may be refused later.
  * @template {string} Name
  * @param {Scope} scope
  * @param {Record<Name, Check[]>[]} rows What each control needs: up to 250 checks in all.

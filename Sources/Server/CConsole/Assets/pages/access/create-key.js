@@ -107,10 +107,7 @@ export async function createKey(visit, preset = visit.query.get('user') ?? BUILT
 		const {policy, bucket, prefix} = permissions.read()
 		const body = {label: label.read(), expiresSeconds: expiry.read(), policy}
 		const warning = bucket && (await ownerWarning(bucket, user.name))
-		// Only this route works before an upgrade is finalized, and only the other takes a policy.
-		const isPlain = user.name === BUILT_IN_USER && policy === undefined
-		const send = () =>
-			admin('POST', isPlain ? '/keys' : `/users/${encodeURIComponent(user.name)}/keys`, {body})
+		const send = () => admin('POST', `/users/${encodeURIComponent(user.name)}/keys`, {body})
 		const key = await (policy && !bucket ? submitPolicy(permissions.editor, send) : send())
 		result = [
 			warning && notice('info', null, warning),

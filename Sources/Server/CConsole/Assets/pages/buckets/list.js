@@ -55,22 +55,17 @@ async function readPages(readPage) {
 /** @type {(owner: string | null, signal: AbortSignal) => Promise<Listing>} */
 async function readBuckets(owner, signal) {
 	if (can('admin:ListBuckets')) {
-		try {
-			return await readPages(async (after = '') => {
-				const query = {after, ...(owner ? {owner} : {})}
-				/** @type {{buckets: Usage[], next?: string}} */
-				const {buckets, next} = await admin('GET', '/buckets', {query, signal})
-				const rows = buckets.map(usage => ({
-					name: usage.name,
-					created: usage.createdMilliseconds,
-					usage
-				}))
-				return {buckets: rows, next}
-			})
-		} catch (error) {
-			// Until an upgrade is finalized there is no usage, and the root key owns every bucket.
-			if (owner || !hasCode(error, 'InvalidRequest')) throw error
-		}
+		return readPages(async (after = '') => {
+			const query = {after, ...(owner ? {owner} : {})}
+			/** @type {{buckets: Usage[], next?: string}} */
+			const {buckets, next} = await admin('GET', '/buckets', {query, signal})
+			const rows = buckets.map(usage => ({
+				name: usage.name,
+				created: usage.createdMilliseconds,
+				usage
+			}))
+			return {buckets: rows, next}
+		})
 	}
 	return readPages(async after => {
 		const query = {'max-buckets': '1000', ...(after ? {'continuation-token': after} : {})}

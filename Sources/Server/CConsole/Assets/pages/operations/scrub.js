@@ -22,11 +22,10 @@ export function scrubCard(signal) {
 	const start = async () => {
 		/** @type {{nodes: Scrub[]}} */
 		const {nodes} = await admin('POST', '/scrub')
-		const missed = nodes.filter(({state}) => state === 'down' || state === 'unsupported')
+		const missed = nodes.filter(({state}) => state === 'down')
 		const names = missed.map(({label}) => label).join(', ')
 		if (missed.length === 0) toast('The scrub has started.')
-		else
-			toast(`The scrub did not start on ${names}. Start or upgrade them, and try again.`, 'danger')
+		else toast(`The scrub did not start on ${names}. Start them, and try again.`, 'danger')
 		await refresh()
 	}
 	return card(
@@ -55,7 +54,6 @@ function view({nodes}) {
 /** @type {(scrub: Scrub) => Child} */
 function state({label, state, percent = 0, last}) {
 	if (state === 'down') return badge('no response', 'danger')
-	if (state === 'unsupported') return badge('needs an upgrade', 'warn')
 	if (state === 'idle') return last ? `Finished ${ago(last.finishedMilliseconds)}` : 'Not run yet'
 	const bar = progress({label: `Scrub of ${label}`, value: percent})
 	return div('line nowrap', bar, `${percent} %`)

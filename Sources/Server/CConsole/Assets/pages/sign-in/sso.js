@@ -72,7 +72,7 @@ export function singleSignOn(onSignIn) {
 	/** @param {{name: string, displayName: string}} provider */
 	const offer = ({name, displayName}) =>
 		choice(`Continue with ${displayName || name}`, () => start(name))
-	// Keys work without the list, which an older gateway or one without a quorum lacks.
+	// Keys work without the list, which a gateway without a quorum lacks.
 	request('providers').then(list => replace(providers, list.providers.map(offer)), console.warn)
 	return [outcome, providers]
 }
