@@ -63,8 +63,8 @@ def make_noise(urls: list[str], start: float, end: float) -> str:
 
 def create_account(cluster: Cluster, name: str) -> dict[str, list[str]]:
     """Returns each object's presigned URL at each gateway."""
-    cluster.dstnode("user", "create", name).check_returncode()
-    key = json.loads(cluster.dstnode("key", "create", "--user", name, "--json").stdout)
+    cluster.dstnode("account", "create", name).check_returncode()
+    key = json.loads(cluster.dstnode("key", "create", "--account", name, "--json").stdout)
     clients = [s3_client(url, key["id"], key["secret"], signature_version="s3v4") for url in cluster.endpoints]
     clients[0].create_bucket(Bucket=name)
     for label, size in SIZES.items():
@@ -81,7 +81,7 @@ def main(seconds: float) -> None:
         cluster.start()
         noisy, quiet = create_account(cluster, "noisy"), create_account(cluster, "quiet")
         for label, gateways, rate, bandwidth in RUNS:
-            cluster.dstnode("user", "limit", "noisy", "--requests", rate, "--bandwidth", bandwidth).check_returncode()
+            cluster.dstnode("account", "limit", "noisy", "--requests", rate, "--bandwidth", bandwidth).check_returncode()
             start = time.monotonic() + WARM_UP_SECONDS
             with ProcessPoolExecutor(1) as pool:
                 noise = pool.submit(make_noise, noisy[label][:gateways], start, start + seconds)

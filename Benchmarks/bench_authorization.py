@@ -104,8 +104,8 @@ def main():
     cluster = Cluster("bench-authorization", storage=3)
     try:
         cluster.start()
-        cluster.dstnode("user", "create", "reader").check_returncode()
-        key = json.loads(cluster.dstnode("key", "create", "--user", "reader", "--json").stdout)
+        cluster.dstnode("account", "create", "reader").check_returncode()
+        key = json.loads(cluster.dstnode("key", "create", "--account", "reader", "--json").stdout)
         cluster.s3().create_bucket(Bucket="policy")
         cluster.s3().put_bucket_policy(Bucket="policy", Policy=twenty_statements("policy"))
         report = throughput(cluster, key, arguments)

@@ -228,7 +228,7 @@ class Machine:
 
     def wait_ready(self, seconds=90, address=""):
         """Returns once the node here, or the one at the address, serves its role."""
-        place = f"--address {address}" if address else ""
+        place = f"--endpoint {address}" if address else ""
         self.run(f"dstnode health --ready --wait {seconds}s {place}", seconds=seconds + 30)
 
     def show(self, unit="dstnode", *properties):

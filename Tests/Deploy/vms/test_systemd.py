@@ -46,7 +46,7 @@ class SystemdGuide(GuestCase):
 
     def wait_ready(self):
         for port in (9000, 9001):
-            self.guest.run(f"dstnode health --ready --wait 10m --address 127.0.0.1:{port}")
+            self.guest.run(f"dstnode health --ready --wait 10m --endpoint 127.0.0.1:{port}")
 
     def check_objects(self):
         self.wait_ready()

@@ -91,7 +91,7 @@ class Endpoints(unittest.TestCase):
     def test_closed_port(self):
         """every command reports a closed port"""
         address = f"127.0.0.1:{free_ports(1)[0]}"
-        for command in [*COMMANDS, f"health --address {address}"]:
+        for command in [*COMMANDS, f"health --endpoint {address}"]:
             with self.subTest(command):
                 self.assert_reports("connection refused", command, f"http://{address}")
 
@@ -106,7 +106,7 @@ class Endpoints(unittest.TestCase):
         self.assert_reports(f"no response within {UNREACHABLE_SECONDS} s", "status", f"http://{address}")
         self.assert_reports("may still take effect", "prove", f"http://{address}")
         self.assert_reports("timed out", "key list", f"https://{address}")
-        self.assert_reports("timed out", f"health --address {address}")
+        self.assert_reports("timed out", f"health --endpoint {address}")
         self.assert_reports(
             "cannot reach a coordinator",
             "token list",

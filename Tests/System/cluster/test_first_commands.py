@@ -46,14 +46,11 @@ class FirstCommands(ClusterCase):
         ]:
             self.assertIn(advice, self.command(*words.split(), code=64).stderr)
 
-    def test_synonyms_and_old_spellings(self):
-        self.command("user", "add", "ls")
+    def test_synonyms(self):
+        self.command("account", "add", "ls")
         self.assertRegex(self.command("account", "ls").stdout, r"(?m)^ls ")
-        for flag in ("--account", "--user"):
-            self.command("key", "rm", json.loads(self.command("key", "add", flag, "ls", "--json").stdout)["id"])
+        self.command("key", "rm", json.loads(self.command("key", "add", "--account", "ls", "--json").stdout)["id"])
         self.command("account", "rm", "ls")
-        for flag in ("--endpoint", "--address"):
-            self.command("health", flag, self.cluster.endpoint)
 
     def test_buckets_are_created_and_deleted(self):
         s3 = self.cluster.s3()

@@ -21,7 +21,7 @@ class FirstScreens(ClusterCase):
         self.assertNotIn("", groups)
         self.assertIn("  start ", groups["SETUP "])
         self.assertIn("  salvage ", groups["BACKUP AND RECOVERY "])
-        self.assertRegex(self.cluster.dstnode("help", "user").stdout, r"`dstnode\s+iam`")
+        self.assertRegex(self.cluster.dstnode("help", "account").stdout, r"`dstnode\s+iam`")
         self.assertRegex(self.cluster.dstnode("help", "iam").stdout, r"`dstnode\s+account`")
 
     def test_status_opens_with_the_verdict_only_on_a_terminal(self):

@@ -50,7 +50,7 @@ class Redundancy(unittest.TestCase):
 
     def health(self, nodes, *flags):
         addresses = [node.address for node in nodes]
-        return self.cluster.dstnode("health", *flags, "--address", *addresses, seconds=SECONDS_MAX + 30)
+        return self.cluster.dstnode("health", *flags, "--endpoint", *addresses, seconds=SECONDS_MAX + 30)
 
     def assert_passes(self, nodes):
         done = self.health(nodes, "--redundant", "--wait", f"{SECONDS_MAX}s")

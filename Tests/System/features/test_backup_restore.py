@@ -162,8 +162,8 @@ class WholeCluster(RestoreCase):
 
     def create_identities(self, old):
         for command in (("create", "alice"), ("create", "gone"), ("delete", "gone"), ("limit", "alice", "--size", "1GiB")):
-            run(old, "user", *command)
-        keys = [report(old, "key", "create", *flags) for flags in (("--user", "alice"), ("--bucket", "secret"), ())]
+            run(old, "account", *command)
+        keys = [report(old, "key", "create", *flags) for flags in (("--account", "alice"), ("--bucket", "secret"), ())]
         self.alice, self.restricted, self.disabled = [(key["id"], key["secret"]) for key in keys]
         run(old, "key", "disable", self.disabled[0])
         iam = aws_client("iam", old.endpoint, (old.access_key, old.secret_key))
@@ -176,7 +176,7 @@ class WholeCluster(RestoreCase):
             "usage": report(cluster, "bucket", "list"),
             "settings": settings_of(self.owner(cluster, "hers"), "hers"),
             "uploads": s3.list_multipart_uploads(Bucket="plain")["Uploads"],
-            "users": report(cluster, "user", "list"),
+            "users": report(cluster, "account", "list"),
             "keys": [{**key, "lastUsedMilliseconds": 0} for key in report(cluster, "key", "list")["keys"]],
             "iam": aws_client("iam", cluster.endpoint, (cluster.access_key, cluster.secret_key)).list_users()["Users"],
         }
@@ -195,7 +195,7 @@ class WholeCluster(RestoreCase):
         self.assertRaisesRegex(ClientError, "is disabled", disabled.list_buckets)
         reader.head_object(Bucket="plain", Key="large")
         self.assert_denied(reader.put_object, Bucket="plain", Key="large")
-        self.assertIn("--reuse-name", run(new, "user", "create", "gone", code=1).stderr)
+        self.assertIn("--reuse-name", run(new, "account", "create", "gone", code=1).stderr)
 
     def restore_onto(self, new):
         result = self.restore(new)
@@ -241,8 +241,8 @@ class WholeCluster(RestoreCase):
 class OneBucket(RestoreCase):
     def test_into_its_own_cluster_and_another(self):
         old = self.single(**self.key)
-        run(old, "user", "create", "alice")
-        key = report(old, "key", "create", "--user", "alice")
+        run(old, "account", "create", "alice")
+        key = report(old, "key", "create", "--account", "alice")
         s3 = s3_client(old.endpoint, key["id"], key["secret"])
         locked = fill_locked(s3, "hers")
         s3.create_bucket(Bucket="deleted")
@@ -263,8 +263,8 @@ class OneBucket(RestoreCase):
         self.assert_bucket(s3, "hers", expected)
 
         other = self.single()
-        self.assertIn("--owner", self.restore(other, "--bucket", "hers", code=1))
-        self.restore(other, "--bucket", "hers", "--owner", "dstorage", "--without", "lifecycle")
+        self.assertIn("--account", self.restore(other, "--bucket", "hers", code=1))
+        self.restore(other, "--bucket", "hers", "--account", "dstorage", "--without", "lifecycle")
         self.assert_bucket(other.s3(), "hers", expected)
         for call in (other.s3().get_bucket_policy, other.s3().get_bucket_lifecycle_configuration):
             self.assertRaisesRegex(ClientError, "NoSuch", call, Bucket="hers")
@@ -283,7 +283,7 @@ class OneBucket(RestoreCase):
         self.assertIn("set ENCRYPTION_KEY", self.restore(old, *backup, key={}, code=1))
         self.assertIn("wrong key", self.restore(old, *backup, key={"ENCRYPTION_KEY": secrets.token_hex(32)}, code=1))
         self.assertIn("--work-dir", self.restore(old, *backup, "--work-dir", self.target / "none", code=1))
-        for flags in (("--as", "two"), ("--bucket", "one", "--as", "A"), ("--rate", "0"), ("--parallel", "0")):
+        for flags in (("--as", "two"), ("--bucket", "one", "--as", "A"), ("--rate", "0"), ("--concurrency", "0")):
             self.restore(old, *flags, code=64)
         self.assertIn("not being restored", run(old, "backup", "cancel-restore", "--bucket", "one", "--yes", code=1).stderr)
         self.assertEqual([bucket["Name"] for bucket in old.s3().list_buckets()["Buckets"]], ["one"])
@@ -346,7 +346,7 @@ class Interruptions(RestoreCase):
         self.flip_a_bit()
         self.assertRegex(self.restore(cluster, *copy, code=1), "data/z .* is damaged")
         self.assert_unavailable(cluster, "copy")
-        self.assertIn("the same options", self.restore(cluster, *copy, "--owner", "dstorage", code=1))
+        self.assertIn("the same options", self.restore(cluster, *copy, "--account", "dstorage", code=1))
         run(cluster, "backup", "cancel-restore", code=1)
         run(cluster, "backup", "cancel-restore", "--yes")
         self.assertRaisesRegex(ClientError, "NoSuchBucket", s3.list_objects_v2, Bucket="copy")

@@ -62,8 +62,8 @@ class Basics(ReplicationCase):
 
         self.name = versioned(self.s3, "locked", lock=True)
         self.assert_refused("InvalidRequest", "object lock", rule("minio", "copy"))
-        self.command("user", "create", "tenant")
-        key = json.loads(self.command("key", "create", "--user", "tenant", "--json"))
+        self.command("account", "create", "tenant")
+        key = json.loads(self.command("key", "create", "--account", "tenant", "--json"))
         tenant = s3_client(self.cluster.endpoint, key["id"], key["secret"])
         self.name = versioned(tenant, "tenant")
         self.assert_refused("InvalidArgument", "No target", rule("minio", "copy"), s3=tenant)

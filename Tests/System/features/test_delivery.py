@@ -123,8 +123,8 @@ class Delivery(unittest.TestCase):
         self.wait_for_event("queued")
 
     def test_changes_wait_while_their_account_may_not_use_the_target(self):
-        run(self.cluster, "user", "create", "shop")
-        key = json.loads(run(self.cluster, "key", "create", "--user", "shop", "--json").stdout)
+        run(self.cluster, "account", "create", "shop")
+        key = json.loads(run(self.cluster, "key", "create", "--account", "shop", "--json").stdout)
         shop = s3_client(self.cluster.endpoint, key["id"], key["secret"])
         run(self.cluster, "target", "update", "hook", "--account", "shop")
         shop.create_bucket(Bucket="orders")

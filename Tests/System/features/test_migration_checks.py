@@ -113,8 +113,8 @@ class MigrationChecks(ChecksCase):
         with self.refused("404"):
             self.new.head_bucket(Bucket=bucket)
 
-        self.command("user", "create", "small")
-        self.command("user", "limit", "small", "--size", "50KiB")
+        self.command("account", "create", "small")
+        self.command("account", "limit", "small", "--size", "50KiB")
         done = self.migrate(
             "start", "--dry-run", "--from", self.source.url, "--bucket", bucket, "--account", "small", code=1
         )

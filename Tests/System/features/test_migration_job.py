@@ -47,7 +47,7 @@ class Phases(JobCase):
         good, taken = self.filled("good"), self.filled("taken")
         self.new.create_bucket(Bucket=taken)
         self.new.put_object(Bucket=taken, Key="ours")
-        self.assertEqual(self.cluster.dstnode("user", "create", "team").returncode, 0)
+        self.assertEqual(self.cluster.dstnode("account", "create", "team").returncode, 0)
         before = self.status(), self.created(self.new)
         for cause, arguments, variables in [
             ("taken already holds data", ["--bucket", taken], {}),

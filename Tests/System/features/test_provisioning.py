@@ -169,7 +169,7 @@ class Restarts(ProvisionCase):
         self.cluster.wait_ready()
         self.assertEqual(self.apply(text, "--dry-run"), "nothing to change\n")
         self.client("item-3").delete_bucket(Bucket="item-3")
-        for line in ("key disable item-0", "key delete item-1", "user disable item-2", "user delete item-3"):
+        for line in ("key disable item-0", "key delete item-1", "account disable item-2", "account delete item-3"):
             self.command(line)
         self.cluster.s3().delete_bucket_policy(Bucket="site")
         self.restart(text)

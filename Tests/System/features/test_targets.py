@@ -48,7 +48,7 @@ class TargetCase(ClusterCase):
 class Targets(TargetCase):
     def test_definition(self):
         """an update keeps the rest, and no secret is shown again, logged or stored in the clear"""
-        self.cli("user create shop")
+        self.cli("account create shop")
         added = add_target(self.cluster, "orders", "webhook", self.hook.url, "--account", "shop",
                            options={"timeout": "9s", "concurrency": 2}, secrets={"token": TOKEN})
         self.assertEqual(added["arn"], "arn:dstorage:sqs::orders:webhook")

@@ -171,7 +171,7 @@ class Changes(UndoCase):
         dave.put_object(Bucket=bucket, Key="secret", Body=b"x")
         delete_bucket(dave, bucket)
         self.admin("DELETE", "/users/dave")
-        run(self.cluster, "user", "create", "dave", "--reuse-name")
+        run(self.cluster, "account", "create", "dave", "--reuse-name")
         for flags in ([], ["--to", "for-dave"]):
             self.assertIn("has been deleted", self.undo("restore", bucket, "--since", "1h", *flags, code=1))
 
@@ -194,7 +194,7 @@ class Limits(UndoCase):
         for key in "ab":
             self.carol.put_object(Bucket=bucket, Key=key, Body=bytes(1000))
             self.carol.delete_object(Bucket=bucket, Key=key)
-        run(self.cluster, "user", "limit", "carol", "--size", 1500)
+        run(self.cluster, "account", "limit", "carol", "--size", 1500)
         done = self.undo("restore", bucket, "--since", "1h", code=1)
         self.assertEqual(done["failures"], [{"key": "b", "reason": "the account's quota would be exceeded"}])
 

@@ -49,7 +49,7 @@ class AccountLimits(IAMCase):
         self.name = self.new_bucket(self.s3)
 
     def limit(self, *options, account=None):
-        done = self.cluster.dstnode("user", "limit", account or self.account, *options, "--json")
+        done = self.cluster.dstnode("account", "limit", account or self.account, *options, "--json")
         self.assertEqual(done.returncode, 0, done.stderr)
         return json.loads(done.stdout)
 
@@ -75,7 +75,7 @@ class AccountLimits(IAMCase):
         file = self.cluster.directory / "limits.yaml"
         file.write_text(json.dumps({"users": [{"name": self.account, "limits": {"bandwidth": "2MiB"}}]}))
         self.assertIn("limits", self.cluster.dstnode("apply", str(file)).stdout)
-        listed = self.cluster.dstnode("user", "list", gateway=1).stdout
+        listed = self.cluster.dstnode("account", "list", gateway=1).stdout
         self.assertRegex(listed, rf"{self.account} .* 2 KiB +1 KiB \(exceeded\), 500 requests/s, 2 MiB/s")
         self.assertEqual(self.limit("--size", "none")["limits"], {"requestsPerSecond": 500, "bytesPerSecond": 2 * MIB})
         for body in ({"requestsPerSecond": 0}, {"bytesPerSecond": 1}, {"bytes": -1}, {"bytes": 1 << 63}, {"size": 1}):

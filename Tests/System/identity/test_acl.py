@@ -28,8 +28,8 @@ class Acls(S3Case):
     def setUp(self):
         super().setUp()
         if not self.key:
-            self.dstnode("user", "create", "bob", "--email", "bob@example.com")
-            type(self).key = json.loads(self.dstnode("key", "create", "--user", "bob", "--json"))
+            self.dstnode("account", "create", "bob", "--email", "bob@example.com")
+            type(self).key = json.loads(self.dstnode("key", "create", "--account", "bob", "--json"))
         self.bob = s3_client(self.cluster.endpoints[1], self.key["id"], self.key["secret"], attempts=1)
 
     def dstnode(self, *arguments):

@@ -66,7 +66,7 @@ class AdminRights(RightsCase):
         admin = re.findall(r"=(.*)", output)
         self.assertIn("dstorage/first-admin", self.cli("key list", admin))
         account = re.fullmatch(r"arn:aws:iam::(\d{12}):user/first-admin\n", self.cli("iam whoami", admin))[1]
-        self.assertIn(account, self.cli("user list", admin))
+        self.assertIn(account, self.cli("account list", admin))
         self.assertIn("has no IAM user", self.cli("key create --iam-user nobody", admin, code=1))
         operator = re.findall(r"=(.*)", self.cli("key create --iam-user night-shift", admin))
         for line in ("hold set", "hold release", "settings set REPAIR_DELAY 20m", "iam user list --account alice"):

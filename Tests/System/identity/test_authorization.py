@@ -297,7 +297,7 @@ class Authorization(AccessCase):
         bucket = self.new_bucket(ObjectLockEnabledForBucket=True)
 
         def client(*flags):
-            done = self.cluster.dstnode("key", "create", "--user", "alice", "--bucket", bucket, "--json", *flags)
+            done = self.cluster.dstnode("key", "create", "--account", "alice", "--bucket", bucket, "--json", *flags)
             key = json.loads(done.stdout)
             return self.client((key["id"], key["secret"]))
 
@@ -377,7 +377,7 @@ class Authorization(AccessCase):
         with self.refused():
             everything.get_object(**self.where)
         done = self.cluster.dstnode(
-            "key", "create", "--user", "alice", "--bucket", self.name, "--prefix", "in/", "--json")
+            "key", "create", "--account", "alice", "--bucket", self.name, "--prefix", "in/", "--json")
         key = json.loads(done.stdout)
         narrow = self.client((key["id"], key["secret"]))
         narrow.head_bucket(Bucket=self.name)

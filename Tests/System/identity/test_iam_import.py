@@ -258,7 +258,7 @@ class Repeating(ImportCase):
         self.assertEqual((self.get("free", "/data"), self.get(local[0], "/payroll", local[1])), (200, 200))
 
     def test_thousands_of_users_in_another_account(self):
-        self.cluster.dstnode("user", "create", "tenant")
+        self.cluster.dstnode("account", "create", "tenant")
         policies = {f"p{number}": document([allow("*", f"bucket-{number}/*")]) for number in range(1600)}
         mappings = {f"user{number}": f"p{number % 1600}" for number in range(5100)}
         mappings["many"] = ",".join(list(policies)[:200])

@@ -24,7 +24,7 @@ class PolicyExplain(S3Case):
 
     def test_agrees(self):
         """policies, ACLs and a key's restriction are explained as they are enforced"""
-        self.command("user", "create", "bob")
+        self.command("account", "create", "bob")
         arn = f"arn:aws:s3:::{self.name}"
         read = {"Principal": {"AWS": "bob"}, "Action": "s3:GetObject"}
         statements = [
@@ -39,8 +39,8 @@ class PolicyExplain(S3Case):
         for name in ("logs/1", "logs/secret", "office"):
             self.put(name)
         self.put("shared", GrantRead="id=bob")
-        plain = self.new_key("--user", "bob")
-        narrow = self.new_key("--user", "bob", "--bucket", self.name, "--prefix", "logs/")
+        plain = self.new_key("--account", "bob")
+        narrow = self.new_key("--account", "bob", "--bucket", self.name, "--prefix", "logs/")
         for (key, client), name, allowed, reason in [
             (plain, "logs/1", True, "(Logs)"),
             (plain, "logs/secret", False, "(Secret)"),
@@ -58,12 +58,12 @@ class PolicyExplain(S3Case):
                 else:
                     self.assertRaises(ClientError, client.head_object, Bucket=self.name, Key=name)
 
-        office = ["s3:GetObject", f"{self.name}/office", "--user", "bob"]
+        office = ["s3:GetObject", f"{self.name}/office", "--account", "bob"]
         self.assertIn("aws:SourceIp is absent", self.command("policy", "explain", *office))
         self.assertTrue(self.explain(*office, "--condition", "aws:SourceIp=10.1.2.3")["isAllowed"])
         self.assertFalse(self.explain("GetObject", f"{self.name}/shared", "--anonymous")["isAllowed"])
-        self.assertTrue(self.explain("ListAllMyBuckets", "--user", "bob")["isAllowed"])
-        self.command("user", "disable", "bob")
+        self.assertTrue(self.explain("ListAllMyBuckets", "--account", "bob")["isAllowed"])
+        self.command("account", "disable", "bob")
         answer = self.explain("s3:GetObject", f"{self.name}/logs/1", "--key", plain[0])
         self.assertEqual((answer["isAllowed"], answer["reason"]), (False, "denied: the user is disabled"))
 
@@ -83,9 +83,9 @@ class PolicyExplain(S3Case):
             (f"s3:PutObject {self.name}/k {key}", False, "identity policies"),
             (f"s3:PutObject {self.name}/k --role ci", False, "identity policies"),
             (f"s3:PutObject {self.name}/k --role ci --condition jwt:sub=k", True, "of role ci"),
-            ("admin:GetStatus --role ci --user dstorage", True, "policy viewer of role ci"),
+            ("admin:GetStatus --role ci --account dstorage", True, "policy viewer of role ci"),
             ("admin:DrainNode --role ci", False, "identity policies"),
-            ("admin:GetStatus --user dstorage", False, "only the root key"),
+            ("admin:GetStatus --account dstorage", False, "only the root key"),
             (f"iam:GetRole {role} --role ci", True, "policy viewer"),
             (f"iam:GetRole {role} --anonymous", False, "no policy"),
             (f"iam:DeleteRole {role} {key}", False, "needs an administrator"),
@@ -108,7 +108,7 @@ class PolicyExplain(S3Case):
             (["s3:Nothing", self.name, "--anonymous"], "action is unknown"),
             (["s3:GetObject", self.name, "--anonymous"], "BUCKET/KEY"),
             (["s3:ListBucket", "no-such-bucket", "--anonymous"], "does not exist"),
-            (["s3:ListBucket", self.name, "--user", "nobody"], "no such user"),
+            (["s3:ListBucket", self.name, "--account", "nobody"], "no such user"),
             (["s3:ListBucket", self.name, "--role", "nobody"], "no IAM role"),
             (["admin:GetStatus", self.name, "--anonymous"], "takes no resource"),
             (["iam:GetUser", "dana", "--anonymous"], "Give an ARN"),

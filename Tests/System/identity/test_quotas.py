@@ -92,7 +92,7 @@ class Quotas(S3Case):
             (("quota", self.name, "--size", "much"), "must be a size"),
             (("quota", self.name, "--objects=-1"), "whole number"),
             (("quota", "no-such-bucket", "--size", "1"), "NoSuchBucket"),
-            (("list", "--owner", "nobody"), "no user 'nobody'"),
+            (("list", "--account", "nobody"), "no user 'nobody'"),
         ):
             answer = self.cluster.dstnode("bucket", *arguments)
             self.assertNotEqual(answer.returncode, 0)

@@ -126,8 +126,8 @@ class TemporaryCredentials(S3Case):
         self.assertEqual(post(s3.generate_presigned_post(self.name, "in/c")).outcome, "AccessDenied")
         wide = self.assume(self.key("--bucket", self.name, "--prefix", "in/"), Policy=allow("s3:*", "*"))
         self.assertEqual([self.get(wide), self.get(wide, "out/b")], ["ok", "AccessDenied"])
-        self.admin("user", "create", "stranger")
-        stranger = self.assume(self.key("--user", "stranger"), Policy=allow("s3:*", "*"))
+        self.admin("account", "create", "stranger")
+        stranger = self.assume(self.key("--account", "stranger"), Policy=allow("s3:*", "*"))
         self.assertEqual(self.get(stranger), "AccessDenied")
         self.assertEqual(self.client(stranger, "sts").get_caller_identity()["Account"], "stranger")
 
@@ -155,15 +155,15 @@ class TemporaryCredentials(S3Case):
         )
 
     def test_they_end_with_their_key_or_user_and_do_not_revive(self):
-        self.admin("user", "create", "alice")
-        key = self.key("--user", "alice")
+        self.admin("account", "create", "alice")
+        key = self.key("--account", "alice")
 
         def start():
             s3 = self.client(self.assume(key))
             self.assertEqual(outcome(s3.list_buckets), "ok")
             return s3.list_buckets
 
-        for kind, name in (("key", key[0]), ("user", "alice")):
+        for kind, name in (("key", key[0]), ("account", "alice")):
             request = start()
             for action in ("disable", "enable"):
                 self.admin(kind, action, name)

@@ -47,8 +47,8 @@ class Users(ClusterCase):
         key = json.loads(self.succeed("key", "create", "--json", *flags))
         return key["id"], s3_client(self.cluster.endpoints[1], key["id"], key["secret"], attempts=1)
 
-    def listed(self, kind):
-        return json.loads(self.succeed(kind, "list", "--json"))[kind + "s"]
+    def listed(self, command):
+        return json.loads(self.succeed(command, "list", "--json"))[{"account": "users", "key": "keys"}[command]]
 
     def file(self, content):
         path = self.cluster.directory / "policy.json"
@@ -61,38 +61,38 @@ class Users(ClusterCase):
     @pytest.mark.core("user-delete")
     def test_the_life_of_a_user(self):
         name = "a+b@example.org"
-        self.succeed("user", "create", name, "--email", "Alice@Example.org")
-        key, s3 = self.key("--user", name)
+        self.succeed("account", "create", name, "--email", "Alice@Example.org")
+        key, s3 = self.key("--account", name)
         s3.create_bucket(Bucket="hers")
         others = self.bucket()
         self.assertEqual([b["Name"] for b in s3.list_buckets()["Buckets"]], ["hers"])
         self.assertEqual(outcome(s3.list_objects_v2, Bucket=others), "AccessDenied")
         self.assertEqual(outcome(self.key()[1].list_objects_v2, Bucket=others), "ok")
-        user = next(u for u in self.listed("user") if u["name"] == name)
+        user = next(u for u in self.listed("account") if u["name"] == name)
         self.assertEqual((user["email"], user["keyCount"], user["bucketCount"]), ("alice@example.org", 1, 1))
 
-        self.succeed("user", "disable", name)
+        self.succeed("account", "disable", name)
         self.assertEqual(outcome(s3.list_buckets), "AccessDenied")
         self.assertRegex(self.succeed("key", "list"), key + " +user-disabled .* a.b@example.org")
-        self.succeed("user", "enable", name)
-        self.refuse("owns buckets, such as hers", "user", "delete", name)
+        self.succeed("account", "enable", name)
+        self.refuse("owns buckets, such as hers", "account", "delete", name)
         s3.delete_bucket(Bucket="hers")
-        self.succeed("user", "delete", name)
-        self.assertNotIn(name, self.succeed("user", "list"))
-        self.refuse("--reuse-name", "user", "create", name)
-        self.succeed("user", "create", name, "--reuse-name")
+        self.succeed("account", "delete", name)
+        self.assertNotIn(name, self.succeed("account", "list"))
+        self.refuse("--reuse-name", "account", "create", name)
+        self.succeed("account", "create", name, "--reuse-name")
         self.assertEqual(outcome(s3.list_buckets), "InvalidAccessKeyId")
 
     def test_bad_users_are_refused(self):
-        self.succeed("user", "create", "bob", "--email", "bob@example.org")
-        self.refuse("exists", "user", "create", "Bob")
-        self.refuse("has the address", "user", "create", "bob2", "--email", "BOB@example.org")
-        self.refuse("local@domain", "user", "create", "bob2", "--email", "bob")
-        self.refuse("reserved", "user", "create", "dstorage")
-        self.refuse("built-in", "user", "disable", "dstorage")
-        self.refuse("NoSuchUser", "user", "enable", "nobody")
-        self.refuse("NoSuchUser", "key", "create", "--user", "nobody")
-        self.refuse("not a user name", "user", "create", "a/b", code=64)
+        self.succeed("account", "create", "bob", "--email", "bob@example.org")
+        self.refuse("exists", "account", "create", "Bob")
+        self.refuse("has the address", "account", "create", "bob2", "--email", "BOB@example.org")
+        self.refuse("local@domain", "account", "create", "bob2", "--email", "bob")
+        self.refuse("reserved", "account", "create", "dstorage")
+        self.refuse("built-in", "account", "disable", "dstorage")
+        self.refuse("NoSuchUser", "account", "enable", "nobody")
+        self.refuse("NoSuchUser", "key", "create", "--account", "nobody")
+        self.refuse("not a user name", "account", "create", "a/b", code=64)
 
     def test_keys_for_a_bucket_or_a_prefix(self):
         bucket, other = self.bucket("shared"), self.bucket("not-shared")
@@ -118,9 +118,9 @@ class Users(ClusterCase):
         self.assertEqual(rights("--prefix", "logs/", "--read-only"), {"read", "list"})
 
     def test_a_policy_narrows_and_never_widens(self):
-        self.succeed("user", "create", "carol")
+        self.succeed("account", "create", "carol")
         text = policy("Allow", "s3:*", "*") + "\n" * 18_000
-        key, s3 = self.key("--user", "carol", "--policy", self.file(text.encode()))
+        key, s3 = self.key("--account", "carol", "--policy", self.file(text.encode()))
         self.assertEqual(outcome(s3.create_bucket, Bucket="carols"), "ok")
         self.assertEqual(outcome(s3.list_objects_v2, Bucket=self.bucket()), "AccessDenied")
         self.assertEqual(self.succeed("key", "policy", key), text + "\n")
@@ -132,7 +132,7 @@ class Users(ClusterCase):
         for content in (b"", b"{", b"\xff", unknown, policy("Allow", "s3:*", "*").encode() + b" " * 30_000):
             self.refuse("MalformedPolicy", "key", "create", "--policy", self.file(content))
         self.refuse("cannot read", "key", "create", "--policy", str(self.cluster.directory / "none"))
-        for flags in (["--read-only"], ["--prefix", "a"], ["--bucket", "*"], ["--bucket", ""], ["--user", ""],
+        for flags in (["--read-only"], ["--prefix", "a"], ["--bucket", "*"], ["--bucket", ""], ["--account", ""],
                       ["--bucket", "abc", "--policy", "p"]):
             self.refuse("Error", "key", "create", *flags, code=64)
         raw = RawS3(self.cluster.endpoint, self.cluster.access_key, self.cluster.secret_key)

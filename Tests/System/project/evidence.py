@@ -66,7 +66,7 @@ DELETIONS = {
     "replicate": Topic("replication of deletions"),
     "target-remove": Topic("`target remove --force`"),
     "clear": Topic("`notification clear` and `replication clear`"),
-    "user-delete": Topic("`user delete`, `key delete` and `iam user delete`"),
+    "user-delete": Topic("`account delete`, `key delete` and `iam user delete`"),
     "adopt": Topic("`encryption adopt`, which replaces the key ring"),
     "compose-down": Topic("`compose/down --volumes`"),
     "package-purge": Topic("purging the package, which may delete the keys"),

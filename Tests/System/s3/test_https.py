@@ -174,7 +174,7 @@ class Serving(HTTPSCase):
         url, ca = self.cluster.endpoints[1], self.authority.file
         keys = {"AWS_ACCESS_KEY_ID": self.keys[0], "AWS_SECRET_ACCESS_KEY": self.keys[1]}
         other = Authority(self.cluster.directory / "other").file
-        for command in (["health", "--ready", "--address", url], ["key", "list", "--endpoint", url]):
+        for command in (["health", "--ready", "--endpoint", url], ["key", "list", "--endpoint", url]):
             for flags, environment, failure in [
                 (["--tls-ca-file", ca], {"TLS_CA_FILE": other}, None),
                 ([], {"TLS_CA_FILE": ca, "AWS_CA_BUNDLE": other}, None),

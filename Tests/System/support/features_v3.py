@@ -80,7 +80,7 @@ def write(cluster, dstnode):
     ]
     return {
         "keys": keys,
-        "users": json.loads(dstnode("user", "list", "--json"))["users"],
+        "users": json.loads(dstnode("account", "list", "--json"))["users"],
         "objects": objects,
         "chunks": sum(stored["size"] == CHUNKED for stored in objects),
         "responses": [[call, where, plain(getattr(s3, call)(**where))] for call, where in requests],
@@ -91,15 +91,15 @@ def write_users(cluster, dstnode):
     """Returns their keys, by the names of READABLE."""
     flags = {name: [name] for name in ("owner", "guest", "disabled")}
     for name in flags:
-        dstnode("user", "create", name, "--email", f"{name}@example.org")
+        dstnode("account", "create", name, "--email", f"{name}@example.org")
     policy = cluster.directory / "key-policy.json"
     policy.write_text(json.dumps({"Statement": [
         {"Effect": "Allow", "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{SHARED}/private"}
     ]}))
     flags["policy"] = ["owner", "--policy", str(policy), "--expires", "36000d"]
     flags["prefix"] = ["owner", "--bucket", SHARED, "--prefix", "policy/", "--read-only"]
-    keys = {name: json.loads(dstnode("key", "create", "--json", "--user", *flags[name])) for name in flags}
-    dstnode("user", "disable", "disabled")
+    keys = {name: json.loads(dstnode("key", "create", "--json", "--account", *flags[name])) for name in flags}
+    dstnode("account", "disable", "disabled")
     return keys
 
 
@@ -180,7 +180,7 @@ class Check:
             self.assert_contains(plain(getattr(self.s3, call)(**where)), response, call)
 
     def users(self):
-        done = self.cluster.dstnode("user", "list", "--json", gateway=self.gateway)
+        done = self.cluster.dstnode("account", "list", "--json", gateway=self.gateway)
         self.test.assertEqual(done.returncode, 0, done.stderr)
         listed = {user["name"]: user for user in json.loads(done.stdout)["users"]}
         written = {user["name"]: user for user in self.record["users"] if user["name"] != "dstorage"}

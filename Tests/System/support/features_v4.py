@@ -14,7 +14,7 @@ BUCKET = {"Bucket": "version-4"}
 SETTING = ("settings", "set", "DEFAULT_OBJECT_OWNERSHIP", "none")
 BUILT_IN_ID = "625843471264"
 FACTOR = ("settings", "set", "REPLICATION_FACTOR", "8")
-LIMIT = ("user", "limit", "dstorage", "--size", "1TiB")
+LIMIT = ("account", "limit", "dstorage", "--size", "1TiB")
 TARGET = ("target", "add", "gate", "--type", "webhook", "--url", "http://127.0.0.1:1", "--no-check")
 ERASURE = (("erasure", "set", "off"), ("erasure", "rate", "64MiB"), ("erasure", "resume"))
 

@@ -30,7 +30,7 @@ class FirstReleaseChecks:
         self.assert_refused("finish the upgrade", "hold", "release")
         self.assert_refused("finish the upgrade", "fsck")
         self.assert_refused("finish the upgrade", "key", "create", "--expires", "1d")
-        self.assert_refused("finish the upgrade", "user", "create", "alice")
+        self.assert_refused("finish the upgrade", "account", "create", "alice")
         self.assert_refused("finish the upgrade", "key", "create", "--bucket", bucket)
         self.assert_refused("finish the upgrade", "settings", "set", "BLOCK_PUBLIC_ACCESS", "true")
         s3 = self.cluster.s3(gateway=-1)
@@ -96,8 +96,8 @@ class FirstReleaseChecks:
     def check_access_control(self, bucket):
         """A bucket of the release belongs to the built-in user, and blocks public access."""
         cluster, s3 = self.cluster, self.cluster.s3()
-        self.assertEqual(cluster.dstnode("user", "create", "alice").returncode, 0)
-        key = json.loads(cluster.dstnode("key", "create", "--user", "alice", "--json").stdout)
+        self.assertEqual(cluster.dstnode("account", "create", "alice").returncode, 0)
+        key = json.loads(cluster.dstnode("key", "create", "--account", "alice", "--json").stdout)
         alice = s3_client(cluster.endpoints[-1], key["id"], key["secret"])
         self.assertEqual(alice.list_buckets()["Buckets"], [])
         with self.assertRaisesRegex(ClientError, "AccessDenied"):

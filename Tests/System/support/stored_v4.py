@@ -51,9 +51,9 @@ def replica_store():
 
 def write(cluster, dstnode, profile, coded_bytes):
     """Returns the record for `Check`. `dstnode` runs a command and returns its output."""
-    dstnode("user", "create", ACCOUNT)
-    dstnode("user", "limit", ACCOUNT, "--size", "1GiB")
-    created = json.loads(dstnode("key", "create", "--json", "--user", ACCOUNT))
+    dstnode("account", "create", ACCOUNT)
+    dstnode("account", "limit", ACCOUNT, "--size", "1GiB")
+    created = json.loads(dstnode("key", "create", "--json", "--account", ACCOUNT))
     key = (created["id"], created["secret"])
     s3, iam = s3_client(cluster.endpoint, *key), aws_client("iam", cluster.endpoint, key)
     for bucket in (CODED, SHARED):
@@ -67,7 +67,7 @@ def write(cluster, dstnode, profile, coded_bytes):
     identities, queues = write_identities(iam), write_queues(cluster, dstnode, s3)
     s3.put_object(Bucket=CODED, Key="coded", Body=content("coded", coded_bytes), ChecksumAlgorithm="SHA512")
     dstnode("erasure", "--wait")
-    users = json.loads(dstnode("user", "list", "--json"))["users"]
+    users = json.loads(dstnode("account", "list", "--json"))["users"]
     (account,) = (user for user in users if user["name"] == ACCOUNT)
     return {
         "key": key,
@@ -165,7 +165,7 @@ class Check:
     def definitions(self):
         iam = aws_client("iam", self.endpoint, self.stored["key"])
         self.assert_contains(responses(self.s3, iam), self.stored["responses"], "responses")
-        users = json.loads(run(self.cluster, "user", "list", "--json", gateway=self.gateway).stdout)["users"]
+        users = json.loads(run(self.cluster, "account", "list", "--json", gateway=self.gateway).stdout)["users"]
         self.assert_contains({user["name"]: user for user in users}, {ACCOUNT: self.stored["account"]}, "users")
 
     def assume_role(self, user):

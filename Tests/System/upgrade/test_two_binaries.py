@@ -303,7 +303,7 @@ class RollingUpgrade(UpgradeCase):
         for command in (("upgrade", "status"), ("upgrade", "finalize"), ("hold", "status")):
             self.assert_refused("runs an older release", *command, gateway=0)
         self.assert_refused("does not support --expires", "key", "create", "--expires", "1d", gateway=0)
-        for flags in (("--bucket", "forward", "--read-only"), ("--user", "alice")):
+        for flags in (("--bucket", "forward", "--read-only"), ("--account", "alice")):
             self.assert_refused("runs an older release", "key", "create", *flags, gateway=0)
         self.assertEqual(json.loads(self.cluster.dstnode("key", "list", "--json").stdout)["keys"], [])
 

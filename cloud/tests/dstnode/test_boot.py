@@ -98,7 +98,7 @@ class BootTests(unittest.TestCase):
         self.prove()
 
     def prove(self):
-        self.client("prove", "--patience", "60s")
+        self.client("prove", "--timeout", "60s")
 
     def client(self, *arguments):
         """From another place of the network, with the root key."""

@@ -156,7 +156,7 @@ extension SystemChange {
             return result(
                 .preconditionFailed,
                 "the owner of bucket \(source.name), \(owner), is not a user of this cluster. "
-                    + "Create the user" + (isWhole ? "" : ", or choose another with --owner"))
+                    + "Create the user" + (isWhole ? "" : ", or choose another with --account"))
         }
         return try createBucket(source.creation) { bucket in
             let revision = bucket.documentsRevision

@@ -13,8 +13,7 @@ struct BucketCommand: AsyncParsableCommand {
             commandName: "list",
             abstract: "List the buckets of all accounts with owner, objects, bytes and quota.")
 
-        @Option(name: UserCommand.flagNames(also: "owner"), help: "Only this account's buckets.")
-        var owner: String?
+        @Option(help: "Only this account's buckets.") var account: String?
         @OptionGroup var options: ReportOptions
 
         func run() async throws {
@@ -23,7 +22,7 @@ struct BucketCommand: AsyncParsableCommand {
             var next: String? = ""
             while let after = next {
                 let page = try await client.call(
-                    adminAPI.buckets.list.with("after", after).with("owner", owner))
+                    adminAPI.buckets.list.with("after", after).with("owner", account))
                 buckets += page.buckets
                 next = page.next.flatMap { $0 > after ? $0 : nil }
             }

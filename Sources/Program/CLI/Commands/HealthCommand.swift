@@ -18,10 +18,8 @@ struct HealthCommand: AsyncParsableCommand {
 
     private static let pause = Duration.milliseconds(200)
 
-    @Option(
-        name: [.customLong("endpoint"), .long], parsing: .upToNextOption,
-        help: "host:port or https://host:port of the nodes.")
-    var address: [String] = []
+    @Option(parsing: .upToNextOption, help: "host:port or https://host:port of the nodes.")
+    var endpoint: [String] = []
     @Flag(help: "Check /ready instead of /health.")
     var ready = false
     @Flag(help: "Like --ready, and the node has caught up since its start: for rolling restarts.")
@@ -81,11 +79,11 @@ struct HealthCommand: AsyncParsableCommand {
                 Node(name: name, address: address, tls: name.hasPrefix("gateway") ? given : nil)
             }
         }
-        if address.isEmpty {
+        if endpoint.isEmpty {
             let tls = try given?.forLocalGateway(environment)
             return [Node(name: "node", address: LocalNode.address(), tls: tls)]
         }
-        return try address.map { text in
+        return try endpoint.map { text in
             let tls =
                 text.contains("://")
                 ? try ClientTLS(for: text.trimmed, caFile: caFile, environment: environment) : given

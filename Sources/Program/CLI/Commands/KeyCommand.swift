@@ -20,7 +20,7 @@ struct KeyCommand: AsyncParsableCommand {
             abstract: "Create an access key; its secret is shown only once.")
 
         @Option(
-            name: UserCommand.flagNames(also: "user"),
+            name: .customLong("account"),
             help: ArgumentHelp("Its account. Default: the built-in one.", valueName: "name"))
         var user: String?
         @Option(

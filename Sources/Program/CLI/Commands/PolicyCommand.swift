@@ -24,12 +24,11 @@ struct PolicyCommand: AsyncParsableCommand {
         @Option(help: ArgumentHelp("The caller is this access key.", valueName: "id"))
         var key: String?
         @Option(
-            name: UserCommand.flagNames(also: "user"),
             help: ArgumentHelp(
                 "The caller is an unrestricted key of this account, or its --iam-user or --role.",
                 valueName: "name")
         )
-        var user: String?
+        var account: String?
         @Option(help: ArgumentHelp("The caller is this IAM user.", valueName: "name"))
         var iamUser: String?
         @Option(help: ArgumentHelp("The caller is a session of this role.", valueName: "name"))
@@ -48,7 +47,7 @@ struct PolicyCommand: AsyncParsableCommand {
         @OptionGroup var options: ReportOptions
 
         func validate() throws {
-            let isNamed = (user ?? iamUser ?? role) != nil
+            let isNamed = (account ?? iamUser ?? role) != nil
             guard [key != nil, isNamed, anonymous].count(where: { $0 }) == 1,
                 iamUser == nil || role == nil
             else {
@@ -72,7 +71,7 @@ struct PolicyCommand: AsyncParsableCommand {
 
         func run() async throws {
             var query = PolicyExplainRequest(action: action, resource: resource)
-            query.user = user
+            query.user = account
             (query.iamUser, query.role, query.sessionName) = (iamUser, role, sessionName)
             query.accessKey = key
             query.sessionPolicy = try sessionPolicy.map(KeyRestriction.read)

@@ -15,11 +15,10 @@ struct ProveCommand: AsyncParsableCommand {
     private static let standardTimeout: DurationOption = "30s"
 
     @Option(
-        name: [.customLong("timeout"), .long],
         help:
             "How long to retry. Default: \(standardTimeout), but an unreachable gateway fails at once."
     )
-    var patience: DurationOption?
+    var timeout: DurationOption?
     @Option(
         parsing: .upToNextOption,
         help: "host:port or https://host:port of more gateways to read back through.")
@@ -27,7 +26,7 @@ struct ProveCommand: AsyncParsableCommand {
     @OptionGroup var options: ClientOptions
 
     func run() async throws {
-        let timeout = try (patience ?? Self.standardTimeout).value(of: "--patience")
+        let limit = try (timeout ?? Self.standardTimeout).value(of: "--timeout")
         let client = try options.client()
         var gateways = [client]
         // An endpoint that the user names may be a load balancer in front of plain HTTP.
@@ -47,7 +46,7 @@ struct ProveCommand: AsyncParsableCommand {
                 : peerTLS
             gateways.append(try client.at(HostPort(argument: text), tls: tls))
         }
-        try await retry(gateways, until: .now + timeout)
+        try await retry(gateways, until: .now + limit)
         Terminal.print(
             "stored \(ByteSize.format(Self.objectBytes)) through \(gateways[0].endpoint), read it "
                 + "back through \(gateways.map(\.endpoint).joined(separator: " and ")), equal")
@@ -61,7 +60,7 @@ struct ProveCommand: AsyncParsableCommand {
             let problem: String?
             do {
                 problem = try await attempt(gateways)
-            } catch let error as EndpointConnection.Unreachable where patience != nil {
+            } catch let error as EndpointConnection.Unreachable where timeout != nil {
                 if !isUnreachableReported { Terminal.printError("\(error)") }
                 isUnreachableReported = true
                 problem = "\(error)"

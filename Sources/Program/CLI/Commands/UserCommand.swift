@@ -3,7 +3,7 @@ import ArgumentParser
 import Core
 import S3Base
 
-/// `dstnode account`, also `dstnode user`: accounts, through the admin API of a gateway.
+/// `dstnode account`: accounts, through the admin API of a gateway.
 struct UserCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "account", abstract: "Manage accounts: tenants with their own buckets.",
@@ -14,13 +14,7 @@ struct UserCommand: AsyncParsableCommand {
             To give an application access to an existing bucket, use `dstnode key create --bucket \
             NAME`. For people, and for rights that change, use `dstnode iam`.
             """,
-        subcommands: [Create.self, List.self, Limit.self, Disable.self, Enable.self, Delete.self],
-        aliases: ["user"])
-
-    /// The names of a flag that takes an account, with the one that the command had first.
-    static func flagNames(also former: String) -> NameSpecification {
-        [.customLong("account"), .customLong(former)]
-    }
+        subcommands: [Create.self, List.self, Limit.self, Disable.self, Enable.self, Delete.self])
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(

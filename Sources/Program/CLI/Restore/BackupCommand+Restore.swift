@@ -36,10 +36,8 @@ extension BackupCommand {
             name: .customLong("as"), help: ArgumentHelp("The bucket's new name.", valueName: "name")
         )
         var newName: String?
-        @Option(
-            name: UserCommand.flagNames(also: "owner"),
-            help: "Give the bucket and its objects to this account, without ACLs and policy.")
-        var owner: String?
+        @Option(help: "Give the bucket and its objects to this account, without ACLs and policy.")
+        var account: String?
         @Option(help: ArgumentHelp("Leave out this bucket setting.", valueName: "setting"))
         var without: [RestorePlan.Omission] = []
         @Flag(help: "Continue past damaged data. Those objects are listed, but cannot be read.")
@@ -47,11 +45,10 @@ extension BackupCommand {
         @Option(help: "Limit the chunk data sent per second, such as 100MiB.")
         var rate: String?
         @Option(
-            name: [.customLong("concurrency"), .long],
             help: ArgumentHelp(
                 "Concurrent requests of up to 8 MiB, from 1 to 8. Default: 4, or 1 under a memory "
                     + "limit below 1 GiB."))
-        var parallel: Int?
+        var concurrency: Int?
         @Option(help: "Holds one range of the catalogue at a time. Default: TMPDIR, or /tmp.")
         var workDir: String?
         @Option(help: BackupCommand.keyFileHelp) var encryptionKeyFile: String?
@@ -61,17 +58,17 @@ extension BackupCommand {
         private var bytesPerSecond: Int? { rate.flatMap { ByteSize.parse($0) } }
 
         func validate() throws {
-            if bucket == nil, newName != nil || owner != nil {
-                throw ValidationError("--as and --owner need --bucket")
+            if bucket == nil, newName != nil || account != nil {
+                throw ValidationError("--as and --account need --bucket")
             }
             if let newName, !BucketName.isValid(newName) {
                 throw ValidationError("--as: \(newName.printable) is not a valid bucket name")
             }
-            if let owner, !UserName.isValid(owner) {
-                throw ValidationError("--owner: \(owner.printable) is not a valid user name")
+            if let account, !UserName.isValid(account) {
+                throw ValidationError("--account: \(account.printable) is not a valid account name")
             }
-            guard (1...8).contains(parallel ?? 1) else {
-                throw ValidationError("--parallel takes 1 to 8")
+            guard (1...8).contains(concurrency ?? 1) else {
+                throw ValidationError("--concurrency takes 1 to 8")
             }
             if rate != nil, bytesPerSecond ?? 0 < 1 << 20 {
                 throw ValidationError("--rate takes a size of at least 1MiB")
@@ -93,8 +90,9 @@ extension BackupCommand {
             let created = time(source.reader.manifest.createdMilliseconds)
             ProgressLine.note("restoring from backup \(source.id), created \(created)")
             var run = try await RestoreRun(
-                RestorePlan(bucket: bucket, newName: newName, newOwner: owner, omissions: without),
-                from: source, through: client, requestsMax: parallel ?? (isLowOnMemory ? 1 : 4),
+                RestorePlan(
+                    bucket: bucket, newName: newName, newOwner: account, omissions: without),
+                from: source, through: client, requestsMax: concurrency ?? (isLowOnMemory ? 1 : 4),
                 bytesPerSecond: bytesPerSecond, allowsDamage: allowDamaged)
             do { try await run.run() } catch {
                 run.report.notes.forEach(ProgressLine.note)
