@@ -416,15 +416,11 @@ class StorageMachines(DisksCase):
 class Upgrade(FixtureCase):
     release = "0.2.0"
 
-    def test_further_disks_wait_for_feature_version_4(self):
+    def test_a_node_from_before_data_paths_gets_a_further_disk(self):
         node = self.cluster.node("s1")
         blank = self.cluster.directory / "blank"
         blank.mkdir()
         node.environment.update(DATA_PATHS=f"{blank},{node.data}", REQUIRE_MOUNTS="false")
         self.cluster.start(seconds=120)
-        wait_until("the reason", lambda: "needs feature version 4" in self.cluster.dstnode("status").stdout)
-        self.assertEqual([disk.get("machine") for disk in self.admin("disk", "list")["nodes"]], [None] * 3)
-        self.check_objects(self.cluster.s3())
-        wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
         wait_until("both disks", lambda: len(self.admin("disk", "list", "s1")["nodes"]) == 2)
         self.check_objects(self.cluster.s3())

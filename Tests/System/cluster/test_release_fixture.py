@@ -27,20 +27,22 @@ from chunk_counts import wait_for_chunks
 from cluster import Cluster, clock_ahead, free_ports, http_get, s3_client, wait_until
 from content import MIB, content
 from exposition import Scrape
-from first_release import FirstReleaseChecks
 from fragments import coded_chunks, inspect, live_chunks, set_profile, wait_for_none
 from half_upload import HalfUpload
 from key_rotation import rotate_encryption_key
 from raft_files import make_leader, range_logs, unapplied_commands
 from sqlite_files import connect, has_checksums
 from stalling_source import StallingSource
+from takeover_case import contents
 from targets import run
 from test_recovery import offline
-from undo_case import undo
+from undo_case import instant, undo
 
 HERE = Path(__file__).resolve().parent
 FIXTURES = HERE.parents[1] / "Fixtures"
 BUCKET = "fixture"
+# A cluster of an earlier release reaches this feature version by itself, before it serves.
+FLOOR = 6
 
 
 class FixtureCase(unittest.TestCase):
@@ -102,7 +104,7 @@ class FixtureCase(unittest.TestCase):
         self.check_features()
         self.complete_upload()
 
-    def check_unfinalized(self, feature_version):
+    def check_unfinalized(self):
         """Starts the cluster on other ports, and checks what every fixture holds."""
         chunks = self.manifest["chunks"]
         # s2 rebuilds its index from the segments, where only tombstones hide deleted chunks.
@@ -122,7 +124,7 @@ class FixtureCase(unittest.TestCase):
         self.check_wrong_encryption_key()
         self.sweep(chunks["live"])
         self.check_objects(self.cluster.s3())
-        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], feature_version)
+        self.assertEqual(self.feature_version(), FLOOR)
 
     def admin(self, *command):
         def run():
@@ -132,10 +134,18 @@ class FixtureCase(unittest.TestCase):
 
         return wait_until(" ".join(command), run, pause=0.5)
 
-    def finalize(self):
-        wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
+    def feature_version(self):
+        return self.admin("upgrade", "status")["activeFeatureVersion"]
+
+    def wait_for_checksums(self):
         files = stored_v5.database_files(self.cluster.directory)
         wait_until("page checksums in every file", lambda: files and all(map(has_checksums, files)), 120)
+
+    def finalize(self):
+        self.assertEqual(self.feature_version(), FLOOR)
+        self.wait_for_checksums()
+        wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
+        self.assertGreater(self.feature_version(), FLOOR)
 
     def check_finalized(self):
         """Finalizes the upgrade, and replaces the release's ENCRYPTION_KEY."""
@@ -202,7 +212,6 @@ class FixtureCase(unittest.TestCase):
         self.remove(gateway)
 
     def check_wrong_encryption_key(self):
-        """A gateway goes by the key ring or, as 0.1.0 has none, by the stored objects."""
         gateway = self.cluster.add("gateway", "g3", ENCRYPTION_KEY=secrets.token_hex(32)).start()
         wait_until("the refusal", lambda: "not the cluster's" in http_get(gateway.address, "/ready")[1])
         self.remove(gateway)
@@ -249,7 +258,7 @@ class FixtureCase(unittest.TestCase):
 
 
 @pytest.mark.early
-class Release010(FirstReleaseChecks, FixtureCase):
+class Release010(FixtureCase):
     release = "0.1.0"
 
     @pytest.mark.core("releases")
@@ -260,19 +269,45 @@ class Release010(FirstReleaseChecks, FixtureCase):
 
     @pytest.mark.early
     def test_later_features(self):
-        """all data and keys of 0.1.0 work; later features are refused until finalization"""
+        """all data and keys of 0.1.0 work, and its buckets stay private until their settings change"""
         (stored,) = (o for o in self.manifest["objects"] if o["bucket"] != BUCKET)
         old, body = {"Bucket": stored["bucket"], "Key": stored["key"]}, content(stored["key"], stored["size"])
-        self.check_unfinalized(feature_version=2)
-        self.check_acls_are_disabled("finish the upgrade")
-        self.assert_new_features_refused(old, body)
+        self.check_unfinalized()
         self.check_finalized()
-        self.check_acls_are_disabled("AccessControlListNotSupported")
+        self.check_acls_are_disabled()
         self.check_access_control(old["Bucket"])
-        self.check_null_version(old, body)
+        features_v3.check_null_version(self, self.cluster.s3(), old, body)
         self.publish()
 
-    def check_acls_are_disabled(self, refusal):
+    def test_wrong_key_at_the_first_start(self):
+        """0.1.0 has no key ring, so a gateway goes by the stored objects, and creates no ring from a wrong key"""
+        gateway = self.cluster.node("g1")
+        key, gateway.environment["ENCRYPTION_KEY"] = gateway.environment["ENCRYPTION_KEY"], secrets.token_hex(32)
+        for node in self.cluster.nodes:
+            node.start()
+        wait_until("the refusal", lambda: "not the cluster's" in http_get(gateway.address, "/ready")[1], 120)
+        gateway.terminate()
+        gateway.environment["ENCRYPTION_KEY"] = key
+        self.read_back()
+
+    def check_access_control(self, bucket):
+        """A bucket of the release belongs to the built-in account, and blocks public access."""
+        cluster, s3 = self.cluster, self.cluster.s3()
+        run(cluster, "account", "create", "alice")
+        key = self.admin("key", "create", "--account", "alice")
+        alice = s3_client(cluster.endpoint, key["id"], key["secret"])
+        self.assertEqual(alice.list_buckets()["Buckets"], [])
+        self.assertRaisesRegex(ClientError, "AccessDenied", alice.list_objects_v2, Bucket=bucket)
+        statement = {"Effect": "Allow", "Principal": "*", "Action": "s3:ListBucket", "Resource": f"arn:aws:s3:::{bucket}"}
+        public = {"Bucket": bucket, "Policy": json.dumps({"Statement": [statement]})}
+        self.assertRaisesRegex(ClientError, "AccessDenied", s3.put_bucket_policy, **public)
+        s3.delete_public_access_block(Bucket=bucket)
+        s3.put_bucket_policy(**public)
+        self.assertEqual(http_get(cluster.node("g1").address, f"/{bucket}")[0], 200)
+        rules = s3.get_bucket_ownership_controls(Bucket=bucket)["OwnershipControls"]["Rules"]
+        self.assertEqual(rules, [{"ObjectOwnership": "BucketOwnerEnforced"}])
+
+    def check_acls_are_disabled(self):
         """A bucket of the release keeps the settings that it reported, and accepts the same ACLs."""
         s3 = self.cluster.s3()
         rules = s3.get_bucket_ownership_controls(Bucket=BUCKET)["OwnershipControls"]["Rules"]
@@ -285,7 +320,7 @@ class Release010(FirstReleaseChecks, FixtureCase):
         acl = s3.get_object_acl(**where)
         s3.put_object_acl(**where, AccessControlPolicy={"Owner": acl["Owner"], "Grants": acl["Grants"]})
         for call in [s3.put_object, s3.put_object_acl]:
-            with self.assertRaisesRegex(ClientError, f"(?i){refusal}"):
+            with self.assertRaisesRegex(ClientError, "AccessControlListNotSupported"):
                 call(**where, ACL="public-read")
         s3.delete_object(**where)
 
@@ -315,7 +350,7 @@ class Release020(FixtureCase):
     @pytest.mark.early
     def test_later_features(self):
         """all data of 0.2.0 is read, and its policies and locks hold, before and after finalization"""
-        self.check_unfinalized(feature_version=3)
+        self.check_unfinalized()
         self.check_features()
         self.check_finalized()
         self.check_features()
@@ -324,16 +359,14 @@ class Release020(FixtureCase):
 
     @pytest.mark.core("conversion")
     def test_erasure_coding(self):
-        """chunks of 0.2.0 convert to 3+2 after finalization, and read back without two of its nodes"""
+        """chunks of 0.2.0 convert to 3+2, and read back without two of its nodes"""
         cluster = self.cluster
         for name in ("s4", "s5"):
             cluster.add_storage(name)
         # The fixture's chunks are below the usual minimum. The largest has a block for each data fragment.
         self.restart(DST_TEST_CODED_BYTES_MIN="1", DST_TESTS="1")
-        self.assertIn("finish the upgrade", cluster.dstnode("erasure", "set", "3+2").stderr.lower())
-        self.assertIn("feature version 4", cluster.dstnode("erasure", "pause").stderr)
         self.assertIn("cluster: off", cluster.dstnode("erasure").stdout)
-        self.finalize()
+        self.wait_for_checksums()
         large = [stored["key"] for stored in self.manifest["objects"] if stored["size"] > MIB // 8]
         copies = {chunk for key in large for chunk in inspect(cluster).objects()[key]}
         self.assertTrue(copies)
@@ -350,6 +383,19 @@ class Release020(FixtureCase):
         self.check_objects(cluster.s3())
 
     @pytest.mark.early
+    def test_dead_nodes(self):
+        """a coordinator and a storage node that never start delay only finalization"""
+        cluster, dead = self.cluster, ["c1", "s1"]
+        cluster.wait_ready([node.start() for node in cluster.nodes if node.name not in dead], seconds=120)
+        self.check_features()
+        status = self.admin("upgrade", "status")
+        self.assertEqual((status["activeFeatureVersion"], status["blockers"]), (FLOOR, dead))
+        self.assertIn("c1, s1", run(cluster, "upgrade", "finalize", code=1).stderr)
+        self.start_healthy()
+        self.finalize()
+        self.check_features()
+
+    @pytest.mark.early
     def test_backup(self):
         """the backup of 0.2.0 is verified, and restored after the loss of all coordinators"""
         cluster, first = self.cluster, self.cluster.node("c1")
@@ -363,17 +409,15 @@ class Release020(FixtureCase):
         self.assertEqual(restored.returncode, 0, restored.stderr)
         report = json.loads(restored.stdout)
         self.assertEqual(report["cluster"], self.manifest["cluster"])
-        self.assertEqual((report["finalizedUpgrade"], report["outdatedNodes"]), (False, []))
+        self.assertEqual((report["finalizedUpgrade"], "s1" in report["outdatedNodes"]), (True, True))
         cluster.start(seconds=120)
         self.assertEqual(self.admin("hold", "status")["hold"]["cause"], "restore")
-        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], 3)
+        self.assertEqual(self.feature_version(), FLOOR)
         self.check_features()
 
 
 class Version4Tests:
     """The tests that the two general fixtures of a release share, from 0.3.0 on."""
-
-    feature_version = 4
 
     def unpack(self, archive):
         cluster = super().unpack(archive)
@@ -440,13 +484,11 @@ class Version4Tests:
             self.stored().deliver_events("early")
             self.check_degraded_reads()
             self.start_healthy()
-        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
         self.finalize()
-        self.assertGreater(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
         with self.migration_paused():
             self.check_features()
             self.stored().deliver_events("late")
-            self.stored().replicate(needs_review=self.feature_version < 5)
+            self.stored().replicate(needs_review=self.release.startswith("0.3.0"))
         self.finish_migration(source)
         self.assertEqual([one["id"] for one in self.admin("backup", "list")["backups"]], [self.manifest["backup"]])
         self.check_degraded_reads()
@@ -483,7 +525,7 @@ class ClusterTests(Version4Tests):
         """an index rebuild, garbage collection, the sweep and a key rotation lose nothing of the release"""
         source = self.start_source()
         source.allow(source.VERSIONS)
-        self.check_unfinalized(self.feature_version)
+        self.check_unfinalized()
         self.check_finalized()
         self.stored().run()
         # With each node down in turn, every fragment is needed.
@@ -539,7 +581,6 @@ class Release030SingleNode(SingleNodeTests, FixtureCase):
 class Version5Tests:
     """The tests of every fixture from 0.4.0 on."""
 
-    feature_version = 5
     # Catalogue files and chunk indexes.
     database_count = None
 
@@ -552,11 +593,6 @@ class Version5Tests:
             self.assertTrue(has_checksums(file), file)
             with connect(file, "ro") as database:
                 self.assertEqual(database.execute("PRAGMA integrity_check").fetchall(), [("ok",)], file)
-
-    def finalize_from_release(self):
-        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
-        self.finalize()
-        self.assertGreater(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
 
 
 class Release040(Version5Tests, ClusterTests, FixtureCase):
@@ -622,7 +658,7 @@ class Release040Disks(Version5Tests, FixtureCase):
         lost = max(small & large & set(stored_v5.replica_places(directory)))
         self.start_healthy()
         self.check_contents()
-        self.finalize_from_release()
+        self.finalize()
         self.check_contents()
         self.check_without(lost)
         self.assertGreater(Scrape(self.cluster.nodes[0]).value("dst_erasure_reconstructed_blocks_total"), 0)
@@ -632,13 +668,13 @@ class Release040Disks(Version5Tests, FixtureCase):
         """before finalization, the release's copies of the catalogue and the secrets replace the originals"""
         self.check_without(next(self.cluster.directory.glob("*/coordinator")).parent.name)
         self.assertEqual(self.cluster.status()["cluster"], self.manifest["cluster"])
-        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
+        self.assertEqual(self.feature_version(), FLOOR)
 
 
-class Release040Layers(Version5Tests, FixtureCase):
+class LayerTests(Version5Tests):
     """Three scheduled backups with data, of which each adds a layer to every range."""
 
-    release, database_count = "0.4.0-layers", 2 + 1
+    database_count = 2 + 1
 
     def make_cluster(self, **settings):
         cluster = AllInOneCluster("release", **settings)
@@ -682,13 +718,13 @@ class Release040Layers(Version5Tests, FixtureCase):
             self.check_restore(backup["id"], backup["objects"])
 
     def test_catalogue_restore(self):
-        """the catalogue is restored from its layers, at the release's feature version"""
+        """the catalogue is restored from its layers, and is not finalized"""
         (node,) = self.cluster.nodes
         shutil.rmtree(node.data / "coordinator")
         self.succeed(node, "restore", "--from", self.target, "--yes")
         self.cluster.start(seconds=120)
         self.assertEqual(self.admin("hold", "status")["hold"]["cause"], "restore")
-        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
+        self.assertEqual(self.feature_version(), FLOOR)
         self.assertEqual(differences(self.manifest["backups"][-1]["objects"], record(self.cluster.s3(), BUCKET)), [])
 
     def test_chain_continues(self):
@@ -700,13 +736,56 @@ class Release040Layers(Version5Tests, FixtureCase):
         before = stored_v5.scheduled_backup(self.cluster, self.target)
         self.assertEqual(stored_v5.layer_chains(before), [[*ids, before["id"]]] * 2)
         self.cluster.start(seconds=120)
-        self.finalize_from_release()
+        self.finalize()
         self.cluster.s3().put_object(Bucket=BUCKET, Key="finalized", Body=content("finalized", 9000))
         expected = record(self.cluster.s3(), BUCKET)
         after = stored_v5.scheduled_backup(self.cluster, self.target)
         self.assertIn(ids, [chain[: len(ids)] for chain in stored_v5.layer_chains(after)])
         self.verify(after["id"])
         self.check_restore(after["id"], expected)
+
+
+class Release040Layers(LayerTests, FixtureCase):
+    release = "0.4.0-layers"
+
+    def test_target_without_a_marker(self):
+        """the release's target is missed while it is absent; then it gets a marker, and its backups restore"""
+        cluster, (node,), first = self.cluster, self.cluster.nodes, self.manifest["backups"][0]
+        self.assertEqual(list(self.target.glob("target-*")), [])
+        aside = self.target.rename(cluster.directory / "share")
+        node.environment.update(stored_v5.LAYERED_BACKUPS, BACKUP_TARGET=str(self.target), BACKUP_INTERVAL="4s")
+        s3 = cluster.start(seconds=120).s3()
+        wait_until("the problem", lambda: "is absent" in "".join(cluster.status()["backup"]["problems"]))
+        s3.put_object(Bucket=BUCKET, Key="new", Body=content("new", 9000))
+        self.finalize()
+        self.assertFalse(self.target.exists())
+        offset = node.log.stat().st_size
+        aside.rename(self.target)
+        wait_until("a read-back", lambda: "readBackAgeSeconds" in cluster.status()["backup"], 120)
+        self.assertNotIn(b"scheduled backup failed", node.log.read_bytes()[offset:])
+        self.assertEqual((cluster.status()["backup"]["problems"], len(list(self.target.glob("target-*")))), ([], 1))
+        expected = record(s3, BUCKET)
+        self.assertEqual(node.terminate(), 0)
+        self.check_restore(stored_v5.backup_manifests(self.target)[-1]["id"], expected)
+        self.check_restore(first["id"], first["objects"])
+
+    def test_undo_is_off_until_told(self):
+        """a cluster from before undo keeps no history until it has a window"""
+        cluster, (node,) = self.cluster, self.cluster.nodes
+        # This setting would turn undo off in a new cluster too.
+        del node.environment["GARBAGE_GRACE"]
+        s3 = cluster.start(seconds=120).s3()
+        objects = contents(s3, BUCKET)
+        self.assertIn("Undo is off", undo(cluster, "restore", BUCKET, "--since", "1h", code=1))
+        too_early = instant()
+        self.restart(UNDO_WINDOW="1h")
+        wait_until("the window", lambda: undo(cluster, "list", BUCKET)["bucket"]["windowMilliseconds"] == 3_600_000)
+        at = instant()
+        s3.delete_object(Bucket=BUCKET, Key="kept/chunked")
+        s3.put_object(Bucket=BUCKET, Key="kept/inline", Body=b"new")
+        self.assertIn("complete only since", undo(cluster, "rewind", BUCKET, "--at", too_early, code=1))
+        undo(cluster, "rewind", BUCKET, "--at", at)
+        self.assertEqual(contents(s3, BUCKET), objects)
 
 
 @pytest.mark.early
@@ -768,7 +847,7 @@ class Release040Takeover(Version5Tests, FixtureCase):
     def test_finishes_and_is_reclaimed(self):
         """copied and uncopied objects and MinIO's users work; the take-over finishes, is verified and reclaimed"""
         self.start_paused()
-        self.finalize_from_release()
+        self.finalize()
         self.check_contents()
         self.finish()
         # After the finish, a client's deletion is a difference, and a reclaim keeps the key on a copied volume.
@@ -795,12 +874,12 @@ class Release040Takeover(Version5Tests, FixtureCase):
         self.assertEqual([path.name for path in self.volume.iterdir()], [".dstorage"])
         self.restart()
         self.check_contents()
-        self.finalize_from_release()
+        self.finalize()
         self.check_contents()
 
 
 class Release050(Release040):
-    release, feature_version = "0.5.0", 6
+    release = "0.5.0"
 
     @pytest.mark.core("releases")
     @pytest.mark.quick
@@ -810,11 +889,11 @@ class Release050(Release040):
 
 
 class Release050SingleNode(Release040SingleNode):
-    release, feature_version = "0.5.0-all", 6
+    release = "0.5.0-all"
 
 
 class Release050Disks(Release040Disks):
-    release, feature_version = "0.5.0-disks", 6
+    release = "0.5.0-disks"
 
     def test_lineage(self):
         """each replica has recorded a quorum that it was part of"""
@@ -823,8 +902,8 @@ class Release050Disks(Release040Disks):
         self.assertEqual([one["confirmed"] in one["known"] for one in lineages], [True] * 3)
 
 
-class Release050Layers(Release040Layers):
-    release, feature_version = "0.5.0-layers", 6
+class Release050Layers(LayerTests, FixtureCase):
+    release = "0.5.0-layers"
 
     def test_target_identity(self):
         """the release's marker stays when a backup is added"""
@@ -854,16 +933,23 @@ class Release050Order(FixtureCase):
         self.cluster.start(seconds=120)
         self.assertEqual(differences(self.manifest["objects"], record(self.cluster.s3(), BUCKET)), [])
 
+    def test_order_without_a_record(self):
+        """without `follows`, which releases before 0.5.0 did not write, a restore does not guess"""
+        (node,), target = self.cluster.nodes, self.cluster.directory / "backups"
+        (target / self.manifest["backups"][1] / "follows").unlink()
+        shutil.rmtree(node.data / "coordinator")
+        self.assertIn("select one with --id", offline(node, "restore", "--from", target, "--yes").stderr)
+
 
 class Release050Takeover(Release040Takeover):
-    release, feature_version = "0.5.0-takeover", 6
+    release = "0.5.0-takeover"
 
 
 @pytest.mark.early
 class Release050Undo(Version5Tests, FixtureCase):
     """An undo history, which the deletion hold keeps from expiring."""
 
-    release, feature_version, database_count = "0.5.0-undo", 6, 2 + 1
+    release, database_count = "0.5.0-undo", 2 + 1
 
     def make_cluster(self, **settings):
         return AllInOneCluster("release", **settings)
@@ -880,12 +966,12 @@ class Release050Undo(Version5Tests, FixtureCase):
         stored.bring_back()
         stored.deliver_event()
         stored.complete_upload()
-        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], self.feature_version)
+        self.assertEqual(self.feature_version(), FLOOR)
 
     def test_after_finalization(self):
         """the history is restored after finalization, and the objects outlive the rest of it"""
         stored = self.start()
-        self.finalize_from_release()
+        self.finalize()
         stored.history()
         stored.bring_back()
         self.admin("hold", "release")
@@ -900,7 +986,7 @@ class Release050Undo(Version5Tests, FixtureCase):
 class Release050Killed(Version5Tests, FixtureCase):
     """Killed while only c1 had applied the last acknowledged requests. c3 had caught up by snapshots."""
 
-    release, feature_version, database_count = "0.5.0-killed", 6, 3 * 2 + 1
+    release, database_count = "0.5.0-killed", 3 * 2 + 1
 
     def make_cluster(self, **settings):
         return Cluster("release", 3, 1, 1, "1GiB", REPLICATION_FACTOR=1, **settings)
@@ -929,7 +1015,7 @@ class Release050Killed(Version5Tests, FixtureCase):
         make_leader(self.cluster, self.cluster.node("c3"))
         self.check_contents()
         self.start_healthy()
-        self.finalize_from_release()
+        self.finalize()
         self.check_contents()
 
 

@@ -245,18 +245,14 @@ class SingleNode(VaultCase):
 class Upgrade(VaultSteps, test_release_fixture.FixtureCase):
     release = "0.2.0"
 
-    def test_needs_version_4(self):
-        """the ring of release 0.2.0 gets a transit key only after finalization"""
+    def test_ring_from_before_vault(self):
+        """the ring of release 0.2.0 gets a transit key"""
         vault = VaultServer()
         self.addCleanup(vault.close)
         vault.create_key(KEY)
         self.cluster.start(seconds=120)
-        early = self.cluster.add("gateway", "g2", **vault.settings(KEY), KMS_VAULT_RING_KEY=KEY).start()
-        self.wait_unready(early, "needs feature version 4")
-        self.assertIn("feature version 4", self.cluster.dstnode("encryption", "adopt", "--force", gateway=1).stderr)
         self.assertNotIn("transitKeys", self.encryption())
-        wait_until("finalization", lambda: not self.admin("upgrade", "finalize")["isPending"], pause=0.5)
-        self.cluster.wait_ready([early])
+        self.cluster.wait_ready([self.cluster.add("gateway", "g2", **vault.settings(KEY), KMS_VAULT_RING_KEY=KEY).start()])
         self.restart_with(self.gateway, **vault.settings(KEY), KMS_VAULT_RING_KEY=KEY, ENCRYPTION_KEY="")
         self.wait_wrapped(1)
         self.check_objects(self.cluster.s3())

@@ -240,7 +240,7 @@ class Disasters(Checks, unittest.TestCase):
         self.assert_readable(objects)
 
     def test_recover_release(self):
-        """a coordinator's directory of release 0.1.0 is recovered, which finalizes the upgrade"""
+        """a coordinator's directory of release 0.1.0 is recovered, which raises its feature version"""
         manifest = json.loads((FIXTURES / "release-0.1.0.json").read_text())
         self.cluster = cluster = Cluster(
             "recovery", storage=3, gateways=1, capacity="1GiB", **manifest["secrets"]

@@ -246,3 +246,19 @@ class Check:
         for endpoint in self.cluster.endpoints:
             s3 = client("s3", endpoint, issued["AccessKeyId"], issued["SecretAccessKey"], issued["SessionToken"])
             s3.head_object(Bucket=SHARED, Key="private")
+
+
+def check_null_version(test, s3, old, body):
+    """An object from before versioning, the only one of its bucket, stays readable behind newer versions, and returns."""
+
+    def versions():
+        return [(one["VersionId"], one["IsLatest"]) for one in s3.list_object_versions(Bucket=old["Bucket"])["Versions"]]
+
+    test.assertNotIn("Status", s3.get_bucket_versioning(Bucket=old["Bucket"]))
+    test.assertEqual((versions(), s3.get_object_tagging(**old)["TagSet"]), ([("null", True)], []))
+    s3.put_bucket_versioning(Bucket=old["Bucket"], VersioningConfiguration={"Status": "Enabled"})
+    newer = s3.put_object(**old, Body=b"newer")["VersionId"]
+    test.assertEqual(versions(), [(newer, True), ("null", False)])
+    test.assertEqual(s3.get_object(**old, VersionId="null")["Body"].read(), body)
+    s3.delete_object(**old, VersionId=newer)
+    test.assertEqual(s3.get_object(**old)["Body"].read(), body)

@@ -1,4 +1,4 @@
-"""Requests that need feature version 4, because a node of release 0.2.0 could not read what they store."""
+"""One request for each feature of release 0.3.0, which a cluster accepts at every step of an upgrade."""
 
 import json
 
@@ -54,12 +54,12 @@ def requests(cluster):
     ]
 
 
-def assert_kms_needs(case, cluster, what):
+def assert_kms_needs_vault(case, cluster):
     s3 = cluster.s3(gateway=-1)
     rules = {"Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms"}}]}
-    with case.assertRaisesRegex(ClientError, what):
+    with case.assertRaisesRegex(ClientError, "KMS_VAULT_URL"):
         s3.put_object(**BUCKET, Key="kms", ServerSideEncryption="aws:kms")
-    with case.assertRaisesRegex(ClientError, what):
+    with case.assertRaisesRegex(ClientError, "KMS_VAULT_URL"):
         s3.put_bucket_encryption(**BUCKET, ServerSideEncryptionConfiguration=rules)
 
 
@@ -100,32 +100,8 @@ def notify(cluster, *arns):
     return len(s3.get_bucket_notification_configuration(**BUCKET).get("QueueConfigurations", []))
 
 
-def assert_refused(case, cluster):
-    case.assertRaisesRegex(ClientError, "feature version 4", exchange_token, cluster)
-    case.assertIn("feature version 4", import_iam(cluster).stderr)
-    case.assertIn("feature version 4", back_up_data(cluster).stderr)
-    case.assertIn("feature version 4", cluster.dstnode("backup", "cancel-restore", gateway=-1).stderr)
-    case.assertIn("feature version 4", provision_user(cluster).stderr)
-    for call, arguments in requests(cluster):
-        with case.assertRaisesRegex(ClientError, "feature version 4", msg=call.__name__):
-            call(**arguments)
-    case.assertIn("feature version 4", cluster.dstnode(*SETTING, gateway=-1).stderr)
-    case.assertIn("feature version 4", cluster.dstnode(*FACTOR, gateway=-1).stderr)
-    for command in (*ERASURE, ("migrate", "pause"), LIMIT, TARGET):
-        case.assertIn("feature version 4", cluster.dstnode(*command, gateway=-1).stderr)
-    case.assertIn(b"feature version 4", put_replica(cluster))
-    case.assertRaisesRegex(ClientError, "feature version 4", replicate, cluster)
-    case.assertRaisesRegex(ClientError, "NotFound", cluster.s3(gateway=-1).get_bucket_replication, **BUCKET)
-    assert_kms_needs(case, cluster, "feature version 4")
-    case.assertRaisesRegex(ClientError, "feature version 4", notify, cluster, "arn:aws:sqs:::gate")
-    case.assertEqual(notify(cluster), 0)
-    case.assertEqual(json.loads(cluster.dstnode("migrate", "status", "--json", gateway=-1).stdout)["state"], "none")
-    case.assertIn("no replication", cluster.dstnode("replication", "status", gateway=-1).stdout)
-    case.assertIn("cluster: off", cluster.dstnode("erasure", gateway=-1).stdout)
-
-
 def assert_accepted(case, cluster):
-    wait_until("the gateway uses version 4", lambda: cluster.dstnode(*SETTING, gateway=-1).returncode == 0)
+    wait_until("the setting is stored", lambda: cluster.dstnode(*SETTING, gateway=-1).returncode == 0)
     case.assertIn("8 copies need 8 storage nodes", cluster.dstnode(*FACTOR, gateway=-1).stderr)
     for call, arguments in requests(cluster):
         call(**arguments)
@@ -142,7 +118,7 @@ def assert_accepted(case, cluster):
     case.assertIn("No migration is running", cluster.dstnode("migrate", "pause", gateway=-1).stderr)
     case.assertIn(b"only with versioning", put_replica(cluster))
     case.assertRaisesRegex(ClientError, "MalformedXML", replicate, cluster)
-    assert_kms_needs(case, cluster, "KMS_VAULT_URL")
+    assert_kms_needs_vault(case, cluster)
     s3 = cluster.s3()
     case.assertIn("ChecksumSHA512", s3.head_object(**BUCKET, Key="summed", ChecksumMode="ENABLED"))
     case.assertIn("RestoreObject", s3.get_bucket_policy(**BUCKET)["Policy"])

@@ -1,51 +1,44 @@
 """The previous release (DSTNODE_PREVIOUS) and the current binary (DSTNODE) in one cluster.
 
-The features of the previous release work at every step. Later ones are refused until finalization.
-DSTNODE_PREVIOUS may also be an earlier release.
+The features of the previous release work at every step.
 """
 
 import json
 import os
-import re
 import secrets
 import subprocess
 import time
 import unittest
 
 from botocore.exceptions import BotoCoreError, ClientError
-from minio import MinioAdmin
-from minio.credentials import StaticProvider
 
 import features_v3
 import features_v4
 import stored_v4
 import stored_v5
 from all_in_one import AllInOneCluster
-from cluster import DSTNODE, Cluster, clock_ahead, http_get, wait_until
+from cluster import DSTNODE, Cluster, http_get, wait_until
 from content import KIB, MIB, content
 from event_receivers import Webhook
-from first_release import FirstReleaseChecks
 from fragments import coded_chunks, inspect, is_coded
 from key_rotation import rotate_encryption_key
-from minio_rights import ALL, deny, document, send
+from minio_rights import send
 from raft_files import catch_up_by_snapshot, make_leader
 from takeover_case import contents, put_all
 from targets import add_target, subscribe
+from test_release_fixture import FixtureCase
 from undo_case import instant, undo
 from writers import Writers, verify
 
 NEW = DSTNODE
 OLD = os.environ["DSTNODE_PREVIOUS"]
 OLD_RELEASE = subprocess.check_output([OLD, "--version"], text=True).strip()
-OLD_FEATURES, NEW_FEATURES = {"0.1.0": 2, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5, "0.5.0": 6}[OLD_RELEASE], 7
-FROM_FIRST_RELEASE = OLD_RELEASE == "0.1.0"
-HAS_VERSION_4, HAS_VERSION_5, HAS_VERSION_6 = OLD_FEATURES >= 4, OLD_FEATURES >= 5, OLD_FEATURES >= 6
-CONVERTS_SMALL_CHUNKS = HAS_VERSION_4 and not HAS_VERSION_5
+OLD_FEATURES, NEW_FEATURES = 6, 7
 FINALIZE_AFTER = 3600
 OLD_OBJECT, OLD_BODY = {"Bucket": "versions", "Key": "old"}, bytes(range(256)) * 100
 
 
-class UpgradeCase(FirstReleaseChecks, unittest.TestCase):
+class UpgradeCase(unittest.TestCase):
     def start(self, name, **settings):
         """A cluster of the previous release, with one data range."""
         self.cluster = Cluster(name, storage=3, METADATA_RANGES=1, **features_v3.SETTINGS, **settings)
@@ -110,25 +103,36 @@ class RollingUpgrade(UpgradeCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
 
-    def write_features(self, binary):
-        record = features_v3.write(self.cluster, lambda *command: self.succeed(*command, binary=binary))
-        self.checks = [features_v3.Check(self, self.cluster, record, gateway) for gateway in (0, 1)]
+    def assert_not_finalized(self, text):
+        answer = self.cluster.dstnode("upgrade", "finalize", gateway=-1)
+        self.assertEqual(answer.returncode, 1, answer.stdout + answer.stderr)
+        self.assertIn(text, answer.stderr)
 
-    def write_version_4(self):
-        """Returns the check through the gateway that is upgraded first."""
-        record = stored_v4.write(self.cluster, self.succeed, "2+1", MIB + 1)
-        wait_until("a coded chunk", lambda: coded_chunks(inspect(self.cluster)), pause=0.5)
-        self.checks += [stored_v4.Check(self, self.cluster, record, gateway) for gateway in (0, 1)]
+    def write_features(self):
+        """Returns the check of the queues, through the gateway that is upgraded first."""
+        cluster = self.cluster
+        record = features_v3.write(cluster, self.succeed)
+        self.checks = [features_v3.Check(self, cluster, record, gateway) for gateway in (0, 1)]
+        record = stored_v4.write(cluster, self.succeed, "2+1", MIB + 1)
+        wait_until("a coded chunk", lambda: coded_chunks(inspect(cluster)), pause=0.5)
+        self.checks += [stored_v4.Check(self, cluster, record, gateway) for gateway in (0, 1)]
+        self.small_chunks = {}
+        cluster.s3().create_bucket(Bucket="small")
+        self.succeed("erasure", "set", "2+1", "--bucket", "small")
+        self.check_small_chunks()
         return self.checks[-1]
 
     def check_features(self):
-        """Through both gateways, once the cluster has feature version 3."""
+        """Through both gateways."""
         for check in self.checks:
             check.run()
-        if HAS_VERSION_5:
-            self.check_version_5()
+        for endpoint in self.cluster.endpoints:
+            key, path = (self.cluster.access_key, self.cluster.secret_key), "/minio/admin/v3/update-group-members"
+            status, text = send(endpoint, key, "PUT", path, body=b'{"group":"of-mc"}')
+            self.assertEqual(status, 200, text)
+        self.check_small_chunks()
 
-    def check_version_5(self):
+    def check_small_chunks(self):
         """Each gateway adds a small coded chunk with a storage class, and reads those of all earlier mixtures."""
         for gateway in (0, 1):
             key = f"small-{len(self.small_chunks)}"
@@ -136,7 +140,6 @@ class RollingUpgrade(UpgradeCase):
             self.cluster.s3(gateway).put_object(
                 Bucket="small", Key=key, Body=self.small_chunks[key], StorageClass="STANDARD_IA"
             )
-            self.check_minio_admin(has_version_5=True, gateway=gateway)
 
         def are_coded():
             objects = inspect(self.cluster).objects()
@@ -148,13 +151,7 @@ class RollingUpgrade(UpgradeCase):
                 got = s3.get_object(Bucket="small", Key=key)
                 self.assertTrue((got["StorageClass"], got["Body"].read()) == ("STANDARD_IA", body), key)
 
-    def write_version_5(self):
-        self.small_chunks = {}
-        self.cluster.s3().create_bucket(Bucket="small")
-        self.succeed("erasure", "set", "2+1", "--bucket", "small")
-        self.check_version_5()
-
-    def check_event_format(self, has_version_5):
+    def check_event_format(self):
         """Of a rule that a new gateway has put."""
         s3 = self.cluster.s3(gateway=-1)
         with Webhook() as hook:
@@ -165,59 +162,18 @@ class RollingUpgrade(UpgradeCase):
             event = wait_until("the event", hook.events)[0]["Records"][0]["s3"]["object"]
             s3.put_bucket_notification_configuration(Bucket=name, NotificationConfiguration={})
             self.succeed("target", "remove", name, binary=NEW, gateway=-1)
-        self.assertEqual(("contentType" in event, int(event["sequencer"][:16], 16) > 0), (has_version_5, has_version_5))
-
-    def check_storage_class(self, has_version_5):
-        s3, where = self.cluster.s3(gateway=-1), {"Bucket": "classes", "Key": "k"}
-        s3.create_bucket(Bucket="classes")
-        if has_version_5:
-            s3.put_object(**where, StorageClass="STANDARD_IA")
-            self.assertEqual(s3.head_object(**where)["StorageClass"], "STANDARD_IA")
-        else:
-            with self.assertRaisesRegex(s3.exceptions.ClientError, "storage class STANDARD_IA"):
-                s3.put_object(**where, StorageClass="STANDARD_IA")
-
-    def check_small_chunk(self, has_version_5):
-        """An object of 300 KiB stays replicated until finalization, and is converted then."""
-        s3, where, body = self.cluster.s3(gateway=-1), {"Bucket": "photos", "Key": "photo"}, bytes(range(256)) * 1200
-        if not has_version_5:
-            s3.create_bucket(Bucket="photos")
-            self.succeed("erasure", "set", "2+1", "--bucket", "photos", "--force")
-            s3.put_object(**where, Body=body)
-
-        def is_stored_as_expected():
-            return list(map(is_coded, inspect(self.cluster).objects()["photo"])) == [has_version_5]
-
-        wait_until("the layout of a small chunk", is_stored_as_expected, 120, 0.5)
-        for gateway in (0, 1):
-            self.assertTrue(self.cluster.s3(gateway).get_object(**where)["Body"].read() == body)
-
-    def check_minio_admin(self, has_version_5, gateway=-1):
-        key, path = (self.cluster.access_key, self.cluster.secret_key), "/minio/admin/v3/update-group-members"
-        status, text = send(self.cluster.endpoints[gateway], key, "PUT", path, body=b'{"group":"of-mc"}')
-        self.assertEqual((status == 200, b"feature version 5" in text), (has_version_5, not has_version_5), text)
+        self.assertEqual(("contentType" in event, int(event["sequencer"][:16], 16) > 0), (True, True))
 
     def check_unfinalized(self):
-        """A new gateway offers exactly the features of the previous release."""
-        if FROM_FIRST_RELEASE:
-            self.assert_new_features_refused(OLD_OBJECT, OLD_BODY)
-            return
+        """A new gateway offers the features of the previous release."""
         self.check_features()
-        if HAS_VERSION_4:
-            features_v4.assert_accepted(self, self.cluster)
-            self.check_event_format(HAS_VERSION_5)
-            self.check_storage_class(HAS_VERSION_5)
-            self.check_minio_admin(HAS_VERSION_5)
-        else:
-            features_v4.assert_refused(self, self.cluster)
-        if CONVERTS_SMALL_CHUNKS:
-            self.check_small_chunk(has_version_5=False)
+        features_v4.assert_accepted(self, self.cluster)
+        self.check_event_format()
         for command in (("hold", "set"), ("hold", "release"), ("fsck",)):
             self.succeed(*command, gateway=-1)
         # After a rollback, the previous release may have to read this backup.
         target = str(self.cluster.directory / "backups")
-        flags = ["--with-data"] if HAS_VERSION_4 else []
-        self.succeed("backup", "create", "--to", target, *flags, binary=NEW, gateway=-1)
+        self.succeed("backup", "create", "--to", target, "--with-data", binary=NEW, gateway=-1)
         self.assertIn("every block", self.succeed("backup", "verify", target))
 
     def test_forward_back_and_forward(self):
@@ -227,12 +183,7 @@ class RollingUpgrade(UpgradeCase):
         c1, c2, c3 = cluster.of("coordinator")
         cluster.s3().create_bucket(Bucket="versions")
         cluster.s3().put_object(**OLD_OBJECT, Body=OLD_BODY)
-        self.checks = []
-        if not FROM_FIRST_RELEASE:
-            self.write_features(OLD)
-        queues = self.write_version_4() if HAS_VERSION_4 else None
-        if HAS_VERSION_5:
-            self.write_version_5()
+        queues = self.write_features()
         with self.load("forward") as writers:
             self.roll([cluster.node("g2")], NEW, writers)
             self.check_old_leader()
@@ -249,28 +200,19 @@ class RollingUpgrade(UpgradeCase):
             self.roll(reversed(cluster.nodes), OLD, writers)
             self.assertEqual({node["version"] for node in cluster.status()["nodes"]}, {OLD_RELEASE})
             self.check_features()
-            if queues:
-                queues.deliver_events("early")
+            queues.deliver_events("early")
             self.roll([node for node in cluster.nodes if node.name != "s2"], NEW, writers)
             self.wait_blockers(["s2"])
-            self.assert_refused(f"feature version {NEW_FEATURES}: s2.", "upgrade", "finalize")
+            self.assert_not_finalized(f"feature version {NEW_FEATURES}: s2.")
             self.check_features()
             self.roll(cluster.nodes, NEW, writers)
             self.finalize()
-            if FROM_FIRST_RELEASE:
-                self.check_access_control("forward")
-                self.write_features(NEW)
             self.check_features()
-            if queues:
-                queues.deliver_events("late")
-                queues.replicate(needs_review=not HAS_VERSION_5)
+            queues.deliver_events("late")
+            queues.replicate(needs_review=False)
             features_v4.assert_accepted(self, cluster)
-            self.check_event_format(has_version_5=True)
-            self.check_storage_class(has_version_5=True)
-            self.check_minio_admin(has_version_5=True)
-            if CONVERTS_SMALL_CHUNKS:
-                self.check_small_chunk(has_version_5=True)
-            self.check_null_version(OLD_OBJECT, OLD_BODY)
+            self.check_event_format()
+            features_v3.check_null_version(self, cluster.s3(), OLD_OBJECT, OLD_BODY)
             writers.wait_for(10)
             self.check_old_gateway_refused(cluster.node("g2"))
             for name in ("s3", "c3"):
@@ -289,26 +231,15 @@ class RollingUpgrade(UpgradeCase):
         self.assertEqual(status["activeFeatureVersion"], OLD_FEATURES)
         self.assertEqual(status["targetFeatureVersion"], NEW_FEATURES)
         self.assertEqual([binary["nodes"] for binary in status["binaries"]], [sorted(old), ["g2"]])
-        self.assert_refused("c1, c2, c3, g1, s1, s2, s3", "upgrade", "finalize")
+        self.assert_not_finalized("c1, c2, c3, g1, s1, s2, s3")
         self.check_unfinalized()
         old_cli = subprocess.run(
             [OLD, "status"], env=self.cluster.client_environment(-1), capture_output=True, text=True,
             timeout=60, check=False,
         )
         self.assertIn("partitions: ", old_cli.stdout, old_cli.stderr)
-        if FROM_FIRST_RELEASE:
-            self.check_commands_refused_by_first_release()
-
-    def check_commands_refused_by_first_release(self):
-        for command in (("upgrade", "status"), ("upgrade", "finalize"), ("hold", "status")):
-            self.assert_refused("runs an older release", *command, gateway=0)
-        self.assert_refused("does not support --expires", "key", "create", "--expires", "1d", gateway=0)
-        for flags in (("--bucket", "forward", "--read-only"), ("--account", "alice")):
-            self.assert_refused("runs an older release", "key", "create", *flags, gateway=0)
-        self.assertEqual(json.loads(self.cluster.dstnode("key", "list", "--json").stdout)["keys"], [])
 
     def check_wrong_key_refused(self, gateway, writers):
-        """The gateway goes by the key ring or, as 0.1.0 has none, by the stored objects."""
         writers.wait_for(6)
         key = gateway.environment["ENCRYPTION_KEY"]
         gateway.terminate()
@@ -428,8 +359,8 @@ class AutomaticFinalization(UpgradeCase):
 
 
 class JoinWithAllRoles(UpgradeCase):
-    def test_waits_for_version_4(self):
-        """roles that share a port join 0.3.0 and later at once, and an earlier release only after the upgrade"""
+    def test_joins_the_previous_release(self):
+        """roles that share a port join the previous release, and stay ready after the upgrade"""
         cluster = self.cluster = Cluster("join-all", 1, 1, 1, REPLICATION_FACTOR=1, METADATA_RANGES=1)
         self.addCleanup(cluster.close)
         old = list(cluster.nodes)
@@ -437,64 +368,37 @@ class JoinWithAllRoles(UpgradeCase):
             node.command = [OLD, "start"]
         cluster.start()
         joining = cluster.add("all", "n2", FORM_CLUSTER="never").start()
-        if HAS_VERSION_4:
-            cluster.wait_ready([joining])
-        else:
-            wait_until("the reason", lambda: "needs feature version 4" in http_get(joining.address, "/ready")[1])
-        roles, members = {"n2-storage", "n2-gateway"}, {node["label"] for node in cluster.status()["nodes"]}
-        self.assertEqual(roles & members, roles if HAS_VERSION_4 else set())
+        cluster.wait_ready([joining])
+        self.assertLessEqual({"n2-storage", "n2-gateway"}, {node["label"] for node in cluster.status()["nodes"]})
         for node in old:
             self.restart(node, NEW)
         wait_until("the upgrade is finalized", lambda: cluster.dstnode("upgrade", "finalize").returncode == 0)
         cluster.wait_ready([joining])
 
 
-@unittest.skipUnless(HAS_VERSION_5, "needs a release with catalogue replicas on one machine")
-class OneMachine(UpgradeCase):
-    @unittest.skipIf(HAS_VERSION_6, "needs a release that dropped denials")
-    def test_stored_policies_from_minio_mean_what_they_say(self):
-        cluster = self.cluster = AllInOneCluster("stored-policies", METADATA_RANGES=1)
-        self.addCleanup(cluster.close)
-        (node,) = cluster.nodes
+class BelowTheFloor(FixtureCase):
+    release = "0.4.0-layers"
+
+    def make_cluster(self, **settings):
+        return AllInOneCluster("below-floor", **settings)
+
+    def test_unfinalized_previous_release(self):
+        """0.5.0 at feature version 5: a new gateway says why it does not serve, until the leader is upgraded"""
+        cluster, (node,) = self.cluster, self.cluster.nodes
         node.command = [OLD, "start"]
-        cluster.start().s3().create_bucket(Bucket="data")
-        admin = MinioAdmin(endpoint=node.address, credentials=StaticProvider(cluster.access_key, cluster.secret_key), secure=False)
-        sealed = {"StringEquals": {"s3:ExistingObjectTag/sealed": ["on"]}}
-        policies = {
-            "acl": [ALL, deny("PutObjectAcl")], "tags": [ALL, deny("DeleteObject", **sealed)],
-            "plain": [ALL, deny("GetObject PutBucketPolicy", "other/*", Bool={"aws:SecureTransport": ["false"]})],
-            "large": [ALL, *(deny("GetObject", f"data/{number}/*") for number in range(190)), deny("PutObjectAcl")],
-        }
-        for name in [*policies, "administrator"]:
-            if name in policies:
-                admin.policy_add(name, policy=document(policies[name]))
-            admin.user_add(name + "-user", "password-1")
-            admin.policy_set(name, user=name + "-user")
-        admin.add_service_account(access_key="acl-key", secret_key="password-1", policy=document(policies["acl"]))
+        objects = contents(cluster.start(seconds=120).s3(), "fixture")
+        gateway = cluster.join("g2", role="gateway").start()
+        reason = "the cluster is at feature version 5, and serves nothing until it is at 6"
+        wait_until("the reason", lambda: reason in http_get(gateway.address, "/ready")[1])
+        self.assertRaisesRegex(ClientError, "ServiceUnavailable", cluster.s3(gateway=1, attempts=1).list_buckets)
+        node.terminate()
+        node.command = [NEW, "start"]
+        cluster.start(seconds=120)
+        self.assertEqual(self.admin("upgrade", "status")["activeFeatureVersion"], OLD_FEATURES)
+        self.assertEqual(contents(cluster.s3(gateway=1), "fixture"), objects)
 
-        def rights(key):
-            cluster.s3().put_object(Bucket="data", Key="a", Tagging="sealed=on")
-            requests = ("GET", "/data/a", {}), ("PUT", "/data/a?acl", {"x-amz-acl": "private"}), ("DELETE", "/data/a", {})
-            return " ".join(one[0] for one in requests if send(cluster.endpoint, (key, "password-1"), *one)[0] < 300)
 
-        def listed():
-            notes = " ".join(cluster.status().get("notes", []))
-            return set(re.findall(r"(?:policy|key) ([\w-]+)[,.]", notes))
-
-        expected = dict.fromkeys(["acl-user", "large-user", "acl-key"], "GET DELETE") | {"tags-user": "GET PUT"}
-        expected |= dict.fromkeys(["plain-user", "administrator-user"], "GET PUT DELETE")
-        self.assertEqual({rights(key) for key in expected}, {"GET PUT DELETE"})
-        self.restart(node, NEW)
-        self.assertEqual({key: rights(key) for key in expected}, expected)
-        self.assertEqual(listed(), {"acl", "tags", "large", "acl-key"})
-        for name in policies:
-            admin.policy_add(name, policy=json.loads(admin.policy_info(name)))
-        admin.update_service_account(access_key="acl-key", policy=document(policies["acl"]))
-        self.assertEqual({key: rights(key) for key in expected}, expected)
-        self.assertEqual(listed(), {"tags"}, "its Deny stays wider than it was written")
-        self.restart(node, OLD)
-        self.assertEqual({key: rights(key) for key in expected}, expected | {"tags-user": "GET PUT DELETE"})
-
+class OneMachine(UpgradeCase):
     def test_forward_and_back(self):
         """both binaries run the same three catalogue replicas, and add to one chain of layered backups"""
         disks = ["disk1", "disk2", "disk3"]
@@ -523,7 +427,6 @@ class OneMachine(UpgradeCase):
 
 
 class UndoAfterUpgrade(UpgradeCase):
-    @unittest.skipUnless(HAS_VERSION_6, "needs a release with undo")
     def test_one_history(self):
         """each binary restores what the other has removed, before and after finalization"""
         cluster = self.cluster = AllInOneCluster("undo-upgrade", METADATA_RANGES=1)
@@ -542,104 +445,3 @@ class UndoAfterUpgrade(UpgradeCase):
                 wait_until("the upgrade is finalized", lambda: cluster.dstnode("upgrade", "finalize").returncode == 0)
             undo(cluster, "rewind", "old", "--at", at)
             self.assertEqual(contents(s3, "old"), objects)
-
-    @unittest.skipIf(HAS_VERSION_6, "needs a release without undo")
-    def test_off_until_told(self):
-        cluster = self.cluster = AllInOneCluster("undo-upgrade", METADATA_RANGES=1)
-        self.addCleanup(cluster.close)
-        (node,), objects = cluster.nodes, {"small": b"x", "large": content("large", 20 * KIB)}
-        node.command = [OLD, "start"]
-        s3 = cluster.start().s3()
-        s3.create_bucket(Bucket="old")
-        for key, body in objects.items():
-            s3.put_object(Bucket="old", Key=key, Body=body)
-        self.restart(node, NEW)
-        self.assertIn("feature version 6", undo(cluster, "list", code=1))
-        self.assertIn("feature version 6", cluster.dstnode("settings", "set", "UNDO_WINDOW", "1h").stderr)
-        wait_until("the upgrade is finalized", lambda: cluster.dstnode("upgrade", "finalize").returncode == 0)
-        self.assertIn("Undo is off", undo(cluster, "restore", "old", "--since", "1h", code=1))
-        too_early = instant()
-        node.environment["UNDO_WINDOW"] = "1h"
-        self.restart(node, NEW)
-        wait_until("the window", lambda: undo(cluster, "list", "old")["bucket"]["windowMilliseconds"] == 3_600_000)
-        at = instant()
-        s3.delete_object(Bucket="old", Key="large")
-        s3.put_object(Bucket="old", Key="small", Body=b"new")
-        self.assertIn("complete only since", undo(cluster, "rewind", "old", "--at", too_early, code=1))
-        undo(cluster, "rewind", "old", "--at", at)
-        self.assertEqual(contents(s3, "old"), objects)
-
-
-@unittest.skipUnless(HAS_VERSION_4 and not HAS_VERSION_6, "needs a release with complete backups and no markers")
-class ReleasedTarget(UpgradeCase):
-    def run_schedule(self, binary, count=1, seconds_ahead=0):
-        """Adds at least `count` backups, and leaves the node running with its schedule."""
-        (node,) = self.cluster.nodes
-        self.assertEqual(node.terminate(), 0, node.tail())
-        offset = node.log.stat().st_size
-        node.environment.update(clock_ahead(self.cluster.directory, seconds_ahead), BACKUP_TARGET=str(self.target))
-        self.restart(node, binary)
-
-        def has_enough():
-            return node.log.read_bytes()[offset:].count(b"scheduled backup complete") >= count
-
-        wait_until("scheduled backups", has_enough, 120)
-
-    def backups(self):
-        return sorted(path.parent.name for path in self.target.glob("*/manifest"))
-
-    def version_6_files(self):
-        return {path.name for pattern in ("target-*", "*/follows") for path in self.target.glob(pattern)}
-
-    def restore(self, name, *flags):
-        command = [NEW, "backup", "restore", self.target, "--bucket", "data", "--as", name, *flags]
-        environment = {**self.cluster.client_environment(), **self.cluster.secrets()}
-        return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=180, check=False)
-
-    def assert_restores(self, name, keys, *flags):
-        done = self.restore(name, *flags)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertTrue(contents(self.cluster.s3(), name) == {key: content(key, 20 * KIB) for key in keys})
-
-    def test_adoption(self):
-        """a released target keeps its format until finalization, then gets a marker, and its backups restore"""
-        cluster = self.cluster = AllInOneCluster(
-            "released-target", METADATA_RANGES=1, UPGRADE_FINALIZE_AFTER="off", BACKUP_INTERVAL="4s",
-            BACKUP_KEEP=48, BACKUP_WITH_DATA="true",
-        )
-        self.addCleanup(cluster.close)
-        (node,), self.target = cluster.nodes, cluster.directory / "nas"
-        node.command = [OLD, "start"]
-        s3 = cluster.start(seconds=120).s3()
-        s3.create_bucket(Bucket="data")
-        s3.put_object(Bucket="data", Key="old", Body=content("old", 20 * KIB))
-        self.run_schedule(OLD)
-        self.run_schedule(OLD, seconds_ahead=86400)
-        released = self.backups()
-
-        # The first of the two is read back before the second begins.
-        self.run_schedule(NEW, count=2)
-        self.assertEqual(self.version_6_files(), set())
-        status = cluster.status()["backup"]
-        self.assertEqual((status["problems"], "readBackAgeSeconds" in status), ([], False))
-        self.assertIn("select one with --id", self.restore("guessed").stderr)
-        # The previous release can apply every command that was logged meanwhile.
-        self.run_schedule(OLD)
-        self.assertEqual(node.terminate(), 0)
-
-        self.target.rename(cluster.directory / "share")
-        self.restart(node, NEW)
-        wait_until("the problem", lambda: "is absent" in "".join(cluster.status()["backup"]["problems"]))
-        s3.put_object(Bucket="data", Key="new", Body=content("new", 20 * KIB))
-        wait_until("the upgrade is finalized", lambda: cluster.dstnode("upgrade", "finalize").returncode == 0)
-        self.assertFalse(self.target.exists())
-        offset = node.log.stat().st_size
-        (cluster.directory / "share").rename(self.target)
-
-        wait_until("a read-back", lambda: "readBackAgeSeconds" in cluster.status()["backup"], 120)
-        self.assertNotIn(b"scheduled backup failed", node.log.read_bytes()[offset:])
-        self.assertEqual(cluster.status()["backup"]["problems"], [])
-        self.assertEqual(len(self.version_6_files()), 2, self.version_6_files())
-        self.assert_restores("newest", ["old", "new"])
-        self.assert_restores("first", ["old"], "--id", released[0])
-        self.assert_restores("future", ["old"], "--id", released[-1])
