@@ -390,7 +390,9 @@ class BelowTheFloor(FixtureCase):
         gateway = cluster.join("g2", role="gateway").start()
         reason = "the cluster is at feature version 5, and serves nothing until it is at 6"
         wait_until("the reason", lambda: reason in http_get(gateway.address, "/ready")[1])
-        self.assertRaisesRegex(ClientError, "ServiceUnavailable", cluster.s3(gateway=1, attempts=1).list_buckets)
+        with self.assertRaises(ClientError) as raised:
+            cluster.s3(gateway=1, attempts=1).list_buckets()
+        self.assertEqual(raised.exception.response["ResponseMetadata"]["HTTPStatusCode"], 503)
         node.terminate()
         node.command = [NEW, "start"]
         cluster.start(seconds=120)

@@ -33,7 +33,7 @@ interface Fsck {
 
 interface Scrub {
 	label: string
-	state: 'running' | 'idle' | 'down' | 'unsupported'
+	state: 'running' | 'idle' | 'down'
 	percent?: number
 	corruptChunks?: number
 	last?: {finishedMilliseconds: number}
