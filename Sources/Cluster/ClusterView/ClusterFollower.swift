@@ -330,7 +330,7 @@ package final class ClusterFollower: Sendable {
                 // A refusal makes the view stale at once: a write acknowledged now could be lost.
                 shared.withLock { $0.lastContact = nil }
                 return .callFailed(error)
-            case .refused:
+            case .refused, .superseded:
                 // A seed's name may lead elsewhere by now. Its old connection would go on reporting
                 // this node at the wrong address.
                 if let address = addresses.address(of: node) { pool.redial(address: address) }

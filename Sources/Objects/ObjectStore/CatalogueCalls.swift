@@ -56,7 +56,7 @@ extension ObjectService {
             throw .slowDown(.fenceAdopted)
         }
         if result.failure == .preconditionFailed { throw conditions.failure }
-        if let error = ObjectStoreError(result.failure, detail: result.detail) { throw error }
+        if let error = ObjectStoreError(result) { throw error }
         return result
     }
 
@@ -195,6 +195,20 @@ extension ObjectStoreError {
         switch error {
         case .unavailable(let cause): self = .slowDown(cause)
         case .uncertain(let why): self = .uncertain(why)
+        }
+    }
+
+    /// - Returns: `nil` if the command has succeeded.
+    init?(_ result: ProtoRangeResult) {
+        switch result.failure {
+        case .invalidPart where result.hasPartNumber:
+            self = .invalidPart(number: Int(result.partNumber))
+        case .entityTooSmall where result.hasPartNumber:
+            self = .entityTooSmall(part: Int(result.partNumber), size: 0)
+        case .invalidBucketState
+        where result.isNeverVersioned || result.detail == CatalogueDetail.neverVersioned:
+            self = .neverVersioned
+        default: self.init(result.failure, detail: result.detail)
         }
     }
 

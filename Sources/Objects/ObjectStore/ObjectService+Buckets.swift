@@ -43,7 +43,9 @@ extension ObjectService {
             throw Self.conflict(with: BucketInfo(result.bucket), owner: owner)
         }
         if result.failure == .tooMany {
-            guard result.detail == CatalogueDetail.documentsFull else { throw .tooManyBuckets }
+            guard result.isDocumentsFull || result.detail == CatalogueDetail.documentsFull else {
+                throw .tooManyBuckets
+            }
             throw .invalidRequest(
                 "The cluster's space for bucket policies, ACLs and other bucket settings is used "
                     + "up. Delete some, or create the bucket without any.")

@@ -24,6 +24,8 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     case objectLockNotEnabled
     /// 409 InvalidBucketState with this message.
     case invalidBucketState(String)
+    /// 409 InvalidBucketState: an import has a version that the bucket cannot hold yet.
+    case neverVersioned
     /// 400 InvalidRequest: the request needs feature version 3, which is active only once all nodes
     /// have been upgraded.
     case upgradeNotFinished

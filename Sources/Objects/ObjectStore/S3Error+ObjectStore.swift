@@ -1,4 +1,5 @@
 import Core
+import Messages
 import S3
 
 extension S3Error {
@@ -21,6 +22,7 @@ extension S3Error {
         case .objectLockNotEnabled:
             self.init(.invalidRequest, "Bucket is missing Object Lock Configuration")
         case .invalidBucketState(let text): self.init(.invalidBucketState, text)
+        case .neverVersioned: self.init(.invalidBucketState, CatalogueDetail.neverVersioned)
         case .upgradeNotFinished: self = .needsVersion(FeatureVersion.recovery, for: "This request")
         case .noSuchUpload: self.init(.noSuchUpload)
         case .accessDenied: self.init(.accessDenied)

@@ -36,11 +36,12 @@ package struct ReclaimStatus: Codable, Sendable, Equatable {
 extension MigrationStatus {
     /// Begins the ``source`` of a take-over.
     package static let volumeScheme = "minio-volume://"
-    /// A ``waitingReason``. The text is part of the protocol: released gateways store and send it,
-    /// and released clients match it.
+    /// A ``waitingReason``. Release 0.5.0 stores, sends and matches only this text.
     package static let lacksSpace =
         "the disk is too full to hold both MinIO's files and their copies: run "
         + "`dstnode migrate reclaim --wait`, or enlarge it"
+
+    package var waitsForSpace: Bool { isWaitingForSpace ?? (waitingReason == Self.lacksSpace) }
 
     package var isTakeover: Bool { source?.hasPrefix(Self.volumeScheme) == true }
 }

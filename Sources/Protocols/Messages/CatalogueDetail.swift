@@ -1,7 +1,7 @@
 /// The details of catalogue failures that gateways act on.
 ///
-/// These texts are part of the protocol: released coordinators send nothing else, and released
-/// gateways match them.
+/// From feature version 7, a result has a typed field beside each. Before it, gateways match these
+/// texts. Replicas remember results, so a replay of the log must produce the same texts.
 package enum CatalogueDetail {
     /// With `invalidBucketState`: an import has a version that the bucket cannot hold yet.
     package static let neverVersioned: String = "the bucket has never been versioned"

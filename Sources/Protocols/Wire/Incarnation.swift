@@ -6,9 +6,6 @@ import Synchronization
 /// an earlier incarnation may still form a quorum under the same cluster id, so all calls to and
 /// from them are refused, except the probes with which nodes look for a cluster (`formationProbe`).
 package final class Incarnation: Sendable {
-    /// Part of the protocol: released nodes recognize the refusal by this text.
-    static let refusal = "was superseded by a restore or recovery"
-
     private let number = Atomic<UInt64>(0)
 
     package init() {}
@@ -25,14 +22,14 @@ extension WireConnection {
         guard peerIncarnation < own.value, peer?.role == .coordinator, peerCluster != nil,
             method != .formationProbe
         else { return nil }
-        return "a coordinator of incarnation \(peerIncarnation) \(Incarnation.refusal) "
-            + "(incarnation \(own.value))"
+        return "a coordinator of incarnation \(peerIncarnation) was superseded by a restore or "
+            + "recovery (incarnation \(own.value))"
     }
 }
 
 extension WireError {
     /// Whether this node refused the call because the peer is of an earlier incarnation.
     package var isPeerSuperseded: Bool {
-        if case .refused(let text) = self { text.contains(Incarnation.refusal) } else { false }
+        if case .superseded = self { true } else { false }
     }
 }

@@ -163,7 +163,7 @@ final class PeerLink: @unchecked Sendable {
     private func start(_ stream: WireStream, on connection: WireConnection) {
         // Refuse to call a coordinator from before a restore or recovery of the cluster.
         if let reason = connection.supersededReason(by: pool.incarnation, of: stream.method) {
-            stream.end(.refused(reason))
+            stream.end(.superseded(reason))
         } else {
             connection.open(stream)
         }

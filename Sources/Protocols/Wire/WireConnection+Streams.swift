@@ -209,7 +209,7 @@ extension WireFailure {
             case .deadlinePassed: WireFailure(.deadlinePassed)
             case .cancelled: WireFailure(.cancelled)
             case .unreachable(let text), .connectionLost(let text), .refused(let text),
-                .malformedReply(let text):
+                .superseded(let text), .malformedReply(let text):
                 WireFailure(.internalError, text)
             }
     }

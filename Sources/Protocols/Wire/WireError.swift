@@ -46,6 +46,8 @@ package enum WireError: Error, Hashable, Sendable {
     case deadlinePassed(mayHaveRun: Bool)
     /// The handshake failed: certificate, cluster, version or identity. The request was not sent.
     case refused(String)
+    /// The peer is a coordinator of an earlier incarnation. The request was not sent.
+    case superseded(String)
     /// The server responded with an error.
     case remote(WireFailure)
     /// The caller's task or stream was cancelled.
@@ -58,7 +60,7 @@ package enum WireError: Error, Hashable, Sendable {
     /// Whether the server may have executed the request.
     package var mayHaveRun: Bool {
         switch self {
-        case .unreachable, .refused, .overloaded: false
+        case .unreachable, .refused, .superseded, .overloaded: false
         case .connectionLost, .malformedReply: true
         case .deadlinePassed(let mayHaveRun), .cancelled(let mayHaveRun): mayHaveRun
         case .remote(let failure): failure.mayHaveRun
@@ -72,7 +74,7 @@ extension WireError: CustomStringConvertible {
         case .unreachable(let reason): "unreachable (\(reason))"
         case .connectionLost(let reason): "connection lost (\(reason))"
         case .deadlinePassed: "request timed out"
-        case .refused(let reason): "the handshake failed: \(reason)"
+        case .refused(let reason), .superseded(let reason): "the handshake failed: \(reason)"
         case .remote(let failure): "the peer returned an error (\(failure))"
         case .cancelled: "the call was cancelled"
         case .overloaded: "too many calls in flight"

@@ -111,6 +111,14 @@ struct ImportTests {
         }
     }
 
+    @Test(arguments: [6, 7])
+    func `a lack of versioning has a field from feature version 7`(version: Int) throws {
+        try bucket.apply(bucket.make.raiseFeatureVersion(to: version))
+        let refusal = try result(.put, "a", 1)
+        #expect(refusal.detail == CatalogueDetail.neverVersioned)
+        #expect(refusal.isNeverVersioned == (version == 7))
+    }
+
     @Test func `no import undoes a write or a delete without versioning`() throws {
         try bucket.put("written", etag: "local")
         try bucket.delete("deleted")
@@ -247,6 +255,13 @@ struct ImportTests {
         _ action: ProtoImportVersion.Action, _ name: String, _ sequence: UInt64, key: String = "k",
         _ fill: (inout ProtoImportVersion) -> Void = { _ in }
     ) throws -> ProtoCatalogueFailure {
+        try result(action, name, sequence, key: key, fill).failure
+    }
+
+    private func result(
+        _ action: ProtoImportVersion.Action, _ name: String, _ sequence: UInt64, key: String = "k",
+        _ fill: (inout ProtoImportVersion) -> Void = { _ in }
+    ) throws -> ProtoRangeResult {
         let stored = try bucket.get(key, version: id(name))
         var command = ProtoImportVersion()
         (command.bucket, command.migration, command.key) = (1, Self.migration, Data(key.utf8))
@@ -256,6 +271,6 @@ struct ImportTests {
         command.head.origin.sequence = sequence
         command.ifRevision = max(stored.object.head.origin.revision, stored.marker.origin.revision)
         fill(&command)
-        return try bucket.send { $0.importVersion = command }.failure
+        return try bucket.send { $0.importVersion = command }
     }
 }

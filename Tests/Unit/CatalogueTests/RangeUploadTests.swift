@@ -43,6 +43,17 @@ struct RangeUploadTests {
         #expect(CatalogueDetail.neverVersioned == "the bucket has never been versioned")
     }
 
+    @Test(arguments: [6, 7])
+    mutating func `a refused part has a field from feature version 7`(version: Int) throws {
+        _ = try store.apply(make.raiseFeatureVersion(to: version))
+        let upload = try begin("k")
+        let command = make.complete(upload, key: "k", parts: [(4, "p4")], size: 1)
+        var expected = ProtoRangeResult.with { ($0.failure, $0.detail) = (.invalidPart, "part 4") }
+        if version == 7 { expected.partNumber = 4 }
+        // The second result is the remembered one.
+        #expect(try [store.apply(command), store.apply(command)] == [expected, expected])
+    }
+
     @Test mutating func `parts in any order become one object`() throws {
         let upload = try begin("k")
         let two = make.putPart(7, of: upload, key: "k", size: 1000, etag: "p7")

@@ -201,6 +201,17 @@ final class UserAndDocumentTests {
         }
         let outcomes = try [put(.acl, 10), put(.cors, 1), put(.acl, 9), put(.cors, 1)]
         #expect(outcomes == [.none, .tooMany, .none, .none])
+        // The typed field is stored only from feature version 7.
+        for version: UInt32 in [6, 7] {
+            _ = try full.apply(make.system { $0.raiseFeatureVersion.version = version })
+            let cors = document(.cors, bytes: 2)
+            let result = try full.apply(
+                make.system {
+                    ($0.changeBucketDocuments.bucket, $0.changeBucketDocuments.put) = (1, [cors])
+                })
+            #expect(result.detail == CatalogueDetail.documentsFull)
+            #expect(result.isDocumentsFull == (version == 7))
+        }
     }
 
     @Test(arguments: [

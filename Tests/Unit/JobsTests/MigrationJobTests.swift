@@ -128,6 +128,22 @@ struct MigrationJobTests {
         #expect(commands.map(\.hasProgress) == [false, false, true])
     }
 
+    @Test(arguments: [6, 7])
+    func `the kind of an obstacle is stored from feature version 7`(version: Int) throws {
+        var state = ProtoMigrationState()
+        state.migration = try started(request)
+        var ledger = MigrationLedger(state.progress)
+        let text = version == 7 ? "any text" : MigrationStatus.lacksSpace
+        let fault = MigrationFault(.cluster, text, obstacle: .lacksSpace)
+        ledger.wait(on: fault, at: now, featureVersion: version)
+        state.progress = ledger.progress
+        #expect(state.progress.obstacleKind == (version == 7 ? .lacksSpace : .unspecified))
+        let status = MigrationStatus(state, now: now)
+        #expect(status.isWaitingForSpace == true && status.problems.count == 1)
+        ledger.proceed()
+        #expect(ledger.progress.obstacleKind == .unspecified)
+    }
+
     @Test func onlyALongWaitIsAProblem() throws {
         var state = ProtoMigrationState()
         (state.migration, state.progress.obstacle) = (try started(request), "down")

@@ -18,10 +18,6 @@ import Testing
         }
     }
 
-    @Test func `a superseded peer is refused with the text that released nodes match`() {
-        #expect(Incarnation.refusal == "was superseded by a restore or recovery")
-    }
-
     @Test func `another cluster is refused, with the reason at the caller`() async throws {
         let addresses = AddressTable()
         let server = try await LoopbackNode(1, addresses: addresses, routes: CallTests.echo())
@@ -134,7 +130,8 @@ import Testing
             // Also on a connection that is open already.
             (oldOneCalls ? server.server.incarnation : client.pool.incarnation).raise(to: 5)
             let error = await refusal(server: server, client: client)
-            #expect("\(String(describing: error))".contains("superseded"))
+            #expect("\(String(describing: error))".contains("was superseded by a restore"))
+            #expect(error?.isPeerSuperseded == !oldOneCalls)
             #expect(await refusal(server: server, client: client, method: .formationProbe) == nil)
         }
     }

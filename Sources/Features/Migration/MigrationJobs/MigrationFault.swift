@@ -18,8 +18,10 @@ struct MigrationFault: Error, Equatable {
     let kind: Kind
     let text: String
     private(set) var isClusterFull: Bool = false
+    let obstacle: ProtoMigrationProgress.ObstacleKind
 
-    init(_ kind: Kind, _ text: String) {
+    init(_ kind: Kind, _ text: String, obstacle: ProtoMigrationProgress.ObstacleKind = .other) {
+        self.obstacle = obstacle
         self.kind = kind
         self.text = Self.bounded(text)
     }
@@ -38,6 +40,7 @@ struct MigrationFault: Error, Equatable {
         case ObjectStoreError.slowDown(let cause):
             self.init(.cluster, cause.description)
             isClusterFull = cause == .clusterFull
+        case ObjectStoreError.neverVersioned: self.init(.permanent, CatalogueDetail.neverVersioned)
         case ObjectStoreError.uncertain(let text): self.init(.cluster, text)
         case ObjectStoreError.noSuchBucket:
             self.init(.permanent, "the bucket has been deleted in this cluster")

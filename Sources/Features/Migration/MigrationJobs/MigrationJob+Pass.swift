@@ -107,7 +107,7 @@ extension MigrationJob {
             objects: context.objects, target, options: options, observer: observer)
         do {
             try await pass.run(after: Array(start.cursor))
-        } catch ObjectStoreError.invalidBucketState(CatalogueDetail.neverVersioned) {
+        } catch ObjectStoreError.neverVersioned {
             try await allowVersions(in: bucket, source)
             // The next attempt also copies a versioning that the source has just enabled.
             throw MigrationFault(.cluster, CatalogueDetail.neverVersioned)

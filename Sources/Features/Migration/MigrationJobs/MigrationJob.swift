@@ -27,9 +27,8 @@ struct MigrationJob: Sendable {
             } catch {
                 try Task.checkCancellation()
                 let fault = MigrationFault(error)
-                let reason = fault.text
-                if journal.update({ $0.wait(because: reason, at: context.clocks.wall) }) {
-                    context.logger.warning("migration waits", metadata: ["reason": "\(reason)"])
+                if wait(on: fault) {
+                    context.logger.warning("migration waits", metadata: ["reason": "\(fault.text)"])
                     backoff.reset()
                 }
                 try await journal.save()
@@ -39,6 +38,15 @@ struct MigrationJob: Sendable {
                     try await context.clocks.sleep(for: .seconds(1))
                 }
             }
+        }
+    }
+
+    /// - Returns: Whether the job was working until now.
+    @discardableResult
+    private func wait(on fault: MigrationFault) -> Bool {
+        let version = context.follower.state.featureVersion
+        return journal.update {
+            $0.wait(on: fault, at: context.clocks.wall, featureVersion: version)
         }
     }
 
@@ -53,7 +61,9 @@ struct MigrationJob: Sendable {
             journal.update { $0.finishOpening(request: migration.request) }
         }
         if let reason = migration.isPaused ? MigrationLedger.paused : holdReason {
-            journal.update { $0.wait(because: reason, at: context.clocks.wall) }
+            wait(
+                on: MigrationFault(
+                    .cluster, reason, obstacle: migration.isPaused ? .paused : .other))
             return try await journal.save()
         }
         while true {

@@ -144,15 +144,19 @@ struct MigrationLedger {
 
     /// - Returns: Whether the job was working until now.
     @discardableResult
-    mutating func wait(because reason: String, at now: WallTime) -> Bool {
+    mutating func wait(on fault: MigrationFault, at now: WallTime, featureVersion: Int) -> Bool {
         let isNew = progress.obstacle.isEmpty
         if isNew { progress.obstacleSinceMs = now.milliseconds }
-        progress.obstacle = reason
+        progress.obstacle = fault.text
+        progress.obstacleKind =
+            featureVersion >= FeatureVersion.typedCauses ? fault.obstacle : .unspecified
         samples = []
         return isNew
     }
 
-    mutating func proceed() { (progress.obstacle, progress.obstacleSinceMs) = ("", 0) }
+    mutating func proceed() {
+        (progress.obstacle, progress.obstacleKind, progress.obstacleSinceMs) = ("", .unspecified, 0)
+    }
 
     mutating func charge(bytes: Int) { transferred.bytes += UInt64(bytes) }
 

@@ -30,8 +30,9 @@ extension MigrationStatus {
         if pass != nil, progress.obstacle.isEmpty {
             rate = Size(versions: progress.versionsPerSecond, bytes: progress.bytesPerSecond)
         }
-        if migration.isActive, progress.obstacle != MigrationLedger.paused {
-            waitingReason = progress.obstacle.nonEmpty
+        if migration.isActive, !progress.obstacle.isEmpty, progress.waitsFor != .paused {
+            waitingReason = progress.obstacle
+            isWaitingForSpace = progress.waitsFor == .lacksSpace
         }
         let failed = failures == 1 ? "1 failure" : "\(failures) failures"
         summary = "from \(migration.source.url), \(activity)" + (failures > 0 ? ", \(failed)" : "")
@@ -39,8 +40,7 @@ extension MigrationStatus {
             problems.append("the migration has \(failed): see `dstnode migrate failures`")
         }
         let waited = now.milliseconds - progress.obstacleSinceMs
-        if let waitingReason, waited >= Self.waitMillisecondsMax || waitingReason == Self.lacksSpace
-        {
+        if let waitingReason, waited >= Self.waitMillisecondsMax || waitsForSpace {
             problems.append("the migration has waited for \(waited / 60_000) min: \(waitingReason)")
         }
     }
@@ -122,5 +122,14 @@ extension MigrationFailureList {
         }.sorted { ($0.bucket, $0.key ?? "") < ($1.bucket, $1.key ?? "") }
         let count = max(buckets.reduce(0) { $0 + $1.failures }, UInt64(single.count))
         self.init(count: count + UInt64(whole.count), failures: whole + single)
+    }
+}
+
+extension ProtoMigrationProgress {
+    /// Before feature version 7, only the obstacle's text is stored.
+    var waitsFor: ObstacleKind {
+        guard obstacleKind == .unspecified else { return obstacleKind }
+        if obstacle == MigrationLedger.paused { return .paused }
+        return obstacle == MigrationStatus.lacksSpace ? .lacksSpace : .other
     }
 }

@@ -97,7 +97,10 @@ extension BucketChange {
         }
         guard command.action != .remove else { return clockRefusal }
         if settings.versioning == .never, !head.version.isEmpty || command.action == .marker {
-            return RangeResult(.invalidBucketState, CatalogueDetail.neverVersioned)
+            var result = ProtoRangeResult()
+            (result.failure, result.detail) = (.invalidBucketState, CatalogueDetail.neverVersioned)
+            result.isNeverVersioned = range.writer.featureVersion >= FeatureVersion.typedCauses
+            return RangeResult(result)
         }
         let position = StoredVersion.position(sequence: head.origin.sequence)
         if position != old?.sortPosition {

@@ -145,6 +145,13 @@ extension RangeChange {
         case sizes([Int64])
     }
 
+    private func refusal(_ failure: ProtoCatalogueFailure, of part: UInt32) -> CompletionCheck {
+        var result = ProtoRangeResult()
+        (result.failure, result.detail) = (failure, CatalogueDetail.part(part))
+        if writer.featureVersion >= FeatureVersion.typedCauses { result.partNumber = part }
+        return .refused(RangeResult(result))
+    }
+
     func check(
         _ command: ProtoCompleteUpload, partBytesMin: Int = Limits.partBytesMin
     ) throws(SQLiteError) -> CompletionCheck {
@@ -155,7 +162,7 @@ extension RangeChange {
         var number: UInt32 = 0
         for part in command.parts {
             guard part.number > number else {
-                return .refused(RangeResult(.invalidPartOrder, CatalogueDetail.part(part.number)))
+                return refusal(.invalidPartOrder, of: part.number)
             }
             number = part.number
         }
@@ -166,12 +173,12 @@ extension RangeChange {
             defer { row.reset() }
             guard try row.step(), row.text(1) == part.etag,
                 part.checksum.isEmpty || part.checksum == storedChecksum(row)
-            else { return .refused(RangeResult(.invalidPart, CatalogueDetail.part(part.number))) }
+            else { return refusal(.invalidPart, of: part.number) }
             sizes.append(row.integer(0))
         }
         for (part, size) in zip(command.parts, sizes).dropLast()
         where size < partBytesMin {
-            return .refused(RangeResult(.entityTooSmall, CatalogueDetail.part(part.number)))
+            return refusal(.entityTooSmall, of: part.number)
         }
         let size = sizes.reduce(0, +)
         guard size == Int64(command.head.size), size <= Limits.objectBytesMax,

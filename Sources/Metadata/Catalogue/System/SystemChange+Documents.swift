@@ -9,7 +9,11 @@ extension SystemChange {
     /// Whether the tables of users and documents exist.
     var hasDocuments: Bool { writer.featureVersion >= FeatureVersion.recovery }
 
-    var documentsFull: [UInt8] { result(.tooMany, CatalogueDetail.documentsFull) }
+    var documentsFull: [UInt8] {
+        result(
+            .tooMany, CatalogueDetail.documentsFull,
+            isDocumentsFull: writer.featureVersion >= FeatureVersion.typedCauses)
+    }
 
     func hasSpace(forDocumentBytes added: Int) -> Bool {
         added <= 0

@@ -88,7 +88,7 @@ struct SystemChange {
 
     func result(
         _ failure: ProtoCatalogueFailure, _ detail: String = "", bucket: ProtoBucket? = nil,
-        backupRenewals: UInt64 = 0
+        backupRenewals: UInt64 = 0, isDocumentsFull: Bool = false
     ) -> [UInt8] {
         let result = ProtoSystemResult.with {
             $0.failure = failure
@@ -96,6 +96,7 @@ struct SystemChange {
             $0.epoch = UInt64(writer.registers[.epoch])
             $0.revision = UInt64(writer.registers[.revision])
             $0.backupRenewals = backupRenewals
+            $0.isDocumentsFull = isDocumentsFull
             if let bucket { $0.bucket = bucket }
             if failure == .commandTooOld {
                 $0.forgottenBeforeMs = writer.registers[.forgottenBefore]

@@ -343,7 +343,7 @@ struct PartitionMover: Sendable {
     /// Whether the error counts as a failure to reach the node.
     private static func isUnreachable(_ error: any Error) -> Bool {
         switch error as? WireError {
-        case .unreachable, .connectionLost, .deadlinePassed, .refused: true
+        case .unreachable, .connectionLost, .deadlinePassed, .refused, .superseded: true
         case .remote, .cancelled, .overloaded, .malformedReply, nil: false
         }
     }

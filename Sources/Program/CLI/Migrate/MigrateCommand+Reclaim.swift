@@ -95,7 +95,7 @@ extension MigrateCommand {
                 return "see `dstnode migrate failures`"
             }
             guard isStalled else { return nil }
-            return migration.waitingReason == MigrationStatus.lacksSpace
+            return migration.waitsForSpace
                 ? "the next object does not fit on the disk; enlarge it" : migration.waitingReason
         }
 

@@ -4,7 +4,7 @@ import S3
 /// this, so they cannot disagree about what it asks for.
 package struct AdminRequest: Sendable {
     private static let placeholder: String = "{id}"
-    /// Part of the protocol: released gateways send this text, and released clients match it.
+    /// Gateways of release 0.5.0 send only this text, and its clients match it.
     private static let noSuchRoutePrefix: String = "The admin API has no"
     private static let segmentsMax: Int = 8
     private static let table: [String: AdminOperation] = Dictionary(
@@ -67,12 +67,16 @@ package struct AdminRequest: Sendable {
     package var bodyBytesMax: Int { operation?.bodyBytesMax ?? AdminOperation.defaultBodyBytesMax }
 
     package var noSuchRoute: S3Error {
-        S3Error(.methodNotAllowed, "\(Self.noSuchRoutePrefix) \(head.path) with this method.")
+        S3Error(
+            .methodNotAllowed, "\(Self.noSuchRoutePrefix) \(head.path) with this method.",
+            details: [("Reason", "NoSuchRoute")])
     }
 
     /// Whether a response is ``noSuchRoute``, which means that the gateway runs an older release.
     package static func isNoSuchRoute(status: Int, body: String) -> Bool {
-        status == 405 && body.contains(noSuchRoutePrefix)
+        status == 405
+            && body.contains(
+                body.contains("<Reason>") ? "<Reason>NoSuchRoute</Reason>" : noSuchRoutePrefix)
     }
 
     /// - Parameter body: `nil` before it is read. It can only raise the result to `administer`.

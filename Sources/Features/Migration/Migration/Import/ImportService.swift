@@ -79,6 +79,8 @@ package struct ImportService: Sendable {
         // The client's own change has not been attempted, and can be retried.
         case ObjectStoreError.uncertain(let text), ObjectStoreError.invalidBucketState(let text):
             return .slowDown(.other(text))
+        case ObjectStoreError.neverVersioned:
+            return .slowDown(.other(CatalogueDetail.neverVersioned))
         default: return error as? ObjectStoreError ?? .slowDown("cancelled")
         }
     }

@@ -164,7 +164,9 @@ package final class TakeoverVolume: Sendable {
                 return (fits, inFlight == 0)
             }
             if fits { break }
-            if isAlone { throw MigrationFault(.cluster, MigrationStatus.lacksSpace) }
+            if isAlone {
+                throw MigrationFault(.cluster, MigrationStatus.lacksSpace, obstacle: .lacksSpace)
+            }
             try await clocks.sleep(for: TakeoverLimits.activityPoll)
         }
         defer { state.withLock { $0.admittedBytes -= needed } }

@@ -129,7 +129,7 @@ final class VolumeReclaim: Sendable {
         case .compare(let name, let mode):
             do {
                 try await reclaim(name, run, mode)
-            } catch ObjectStoreError.invalidBucketState {
+            } catch ObjectStoreError.invalidBucketState, ObjectStoreError.neverVersioned {
                 // The migration has just finished.
                 try await reclaim(name, run, mode)
             } catch SourceError.unreadable(let reason), SourceError.refused(let reason, _) {
