@@ -46,6 +46,8 @@ package final class Heartbeats: Sendable {
         /// Shown by `dstnode status`, but not as problems.
         package var notes: [String] = []
         package var problems: [String] = []
+        /// Further problems, of the kinds that decide the advice of `dstnode status`.
+        package var typedProblems: [ProtoNodeProblem] = []
         package init(problems: [String] = []) { self.problems = problems }
     }
 
@@ -158,6 +160,8 @@ package final class Heartbeats: Sendable {
     private var request: ProtoHeartbeatRequest {
         let isLeaving = isLeaving.load(ordering: .relaxed)
         let report = self.report()
+        let texts = report.problems + (follower.mark?.problem.map { [$0] } ?? [])
+        let problems = texts.map { ProtoNodeProblem(.other, $0) } + report.typedProblems
         return .with {
             $0.node = node
             if let bytes = report.capacityBytes { $0.node.capacityBytes = bytes }
@@ -185,7 +189,8 @@ package final class Heartbeats: Sendable {
             $0.timeMs = follower.clocks.wall.milliseconds
             $0.wantsDrain = wantsDrain.load(ordering: .relaxed)
             $0.epoch = follower.state.epoch.rawValue
-            $0.problems = report.problems + (follower.mark?.problem.map { [$0] } ?? [])
+            $0.typedProblems = problems
+            $0.problems = problems.map(\.text)
         }
     }
 
@@ -245,4 +250,11 @@ package struct HeartbeatRefused: Error, CustomStringConvertible {
     /// refusal may be temporary.
     package let isFinal: Bool
     package var description: String { reason }
+}
+
+extension ProtoNodeProblem {
+    package init(_ kind: Kind, _ text: String, disk: String = "") {
+        self.init()
+        (self.kind, self.text, self.disk) = (kind, text, disk)
+    }
 }

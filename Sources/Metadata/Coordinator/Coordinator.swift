@@ -65,6 +65,8 @@ package final class Coordinator: Service {
         /// Returns the current problems with discovery or the certificate. Every heartbeat reports
         /// them.
         package var problems: @Sendable () -> [String] = { [] }
+        /// The process's disks that are out of service, while no disk can report them.
+        package var diskOutages: @Sendable () -> [ProtoNodeProblem] = { [] }
         /// Whether storage nodes in this process (one per disk) are still starting. The first
         /// assignment of partitions waits for them.
         package var areDisksStarting: @Sendable () -> Bool = { false }
@@ -354,6 +356,7 @@ package final class Coordinator: Service {
     private func report(of services: CoordinatorServices) -> Heartbeats.Report {
         var report = Heartbeats.Report(
             problems: dependencies.problems() + services.comparison.problems)
+        report.typedProblems = dependencies.diskOutages()
         report.repairDelayMilliseconds = configuration.policy.settings.repairDelayMilliseconds
         report.undoWindowMilliseconds = configuration.settings.milliseconds(.data.undoWindow)
         (report.pressure, report.canEvictChunks) = services.history.state.withLock { $0 }

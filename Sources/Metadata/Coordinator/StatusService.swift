@@ -65,12 +65,12 @@ struct StatusService: Sendable {
             }
         }
         for (node, entry) in liveness.entries {
-            for problem in entry.report.problems {
-                reply.problems.append(
-                    .with {
-                        $0.node = node.data
-                        $0.text = problem
-                    })
+            for text in entry.report.problems {
+                var problem =
+                    entry.report.typedProblems.first { $0.text == text }
+                    ?? ProtoNodeProblem(.unspecified, text)
+                problem.node = node.data
+                reply.problems.append(problem)
             }
         }
         for node in blockers.unreachable.sorted()
@@ -78,7 +78,7 @@ struct StatusService: Sendable {
             reply.problems.append(
                 .with {
                     $0.node = node.data
-                    $0.text = MoveBlockers.text
+                    ($0.kind, $0.text) = (.other, MoveBlockers.text)
                 })
         }
         let up = Set(liveness.entries.filter { $0.value.state == .up }.keys)

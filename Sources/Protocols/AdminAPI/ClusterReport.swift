@@ -39,8 +39,10 @@ package struct ClusterReport: Codable, Sendable, Equatable {
         /// Partitions of which it holds a copy, or will. A draining node can be removed at 0.
         package var partitions: Int
         package var version: String
-        /// The problems that the node reports about itself.
-        package var problems: [String]
+        /// The problems that the node reports about itself: the texts of ``typedProblems``.
+        package private(set) var problems: [String]
+        /// `nil` from release 0.5.0.
+        private var problemDetails: [StatusProblem]?
         /// How far its clock is ahead of the system leader's; `nil` if that is not known.
         package var clockSkewMilliseconds: Int64?
         /// `true`: a coordinator with so little free space that gateways store no objects inline.
@@ -50,11 +52,16 @@ package struct ClusterReport: Codable, Sendable, Equatable {
         /// The entry of `DATA_PATHS` that holds its files.
         package var disk: String?
 
+        package var typedProblems: [StatusProblem] {
+            get { problemDetails ?? problems.map { StatusProblem(untyped: $0, machine: machine) } }
+            set { (problemDetails, problems) = (newValue, newValue.map(\.text)) }
+        }
+
         package init(
             id: String, label: String, role: String, address: String, zone: String, state: String,
             membership: String, capacityBytes: UInt64 = 0, usedBytes: UInt64 = 0,
             freeBytes: UInt64 = 0, partitions: Int = 0, version: String = "",
-            problems: [String] = []
+            problems: [StatusProblem] = []
         ) {
             self.id = id
             self.label = label
@@ -68,7 +75,7 @@ package struct ClusterReport: Codable, Sendable, Equatable {
             self.freeBytes = freeBytes
             self.partitions = partitions
             self.version = version
-            self.problems = problems
+            (problemDetails, self.problems) = (problems, problems.map(\.text))
         }
     }
 
@@ -100,11 +107,11 @@ package struct ClusterReport: Codable, Sendable, Equatable {
         package var total: UInt64
         package var moving: UInt64
         package var underReplicated: UInt64
-        /// Copies of single chunks that wait for repair; `nil` from an older gateway.
-        package var missingCopies: UInt64?
+        /// Copies of single chunks that wait for repair.
+        package var missingCopies: UInt64
 
         package init(
-            total: UInt64, moving: UInt64, underReplicated: UInt64, missingCopies: UInt64? = nil
+            total: UInt64, moving: UInt64, underReplicated: UInt64, missingCopies: UInt64 = 0
         ) {
             self.total = total
             self.moving = moving
@@ -197,10 +204,14 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var nodes: [Node]
     package var ranges: [Range]
     package var partitions: Partitions
-    /// The problems that concern no single node; empty if the cluster has none.
-    package var problems: [String]
+    /// The problems that concern no single node: the texts of ``typedProblems``.
+    package private(set) var problems: [String]
+    /// `nil` from release 0.5.0.
+    private var problemDetails: [StatusProblem]?
     /// Conditions that leave the cluster healthy, such as recent refusals; `nil` if there are none.
     package var notes: [String]?
+    /// The one of ``notes`` that says that the loss of one machine stops the catalogue.
+    package var votersNote: String?
     /// `nil` unless every data range has reported.
     package var usage: Usage?
     /// `nil` while no leader confirms the nodes' states.
@@ -218,7 +229,7 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     package var targets: [TargetStatus]?
     /// The last comparison of the catalogue with the storage nodes; `nil` if none is known.
     package var census: CensusReport?
-    /// `nil` before feature version 6, and unless every data range has reported.
+    /// `nil` unless every data range has reported.
     package var undo: UndoStatus?
     /// `nil`: no hold is set.
     package var hold: HoldReport?
@@ -227,14 +238,19 @@ package struct ClusterReport: Codable, Sendable, Equatable {
     /// `true`: no leader confirmed this report. Nodes and partitions are the last that were known,
     /// and only the coordinators' states are current.
     package var isStale: Bool?
-    /// Derived from the rest; `nil` from release 0.1.0.
-    package var health: HealthReport?
-    /// Derived from the rest; `nil` from releases up to 0.4.0.
-    package var summary: MachineSummary?
+    /// Both are set by ``diagnose()``. Until then, the report is not healthy.
+    package var health = HealthReport(isHealthy: false, problems: [])
+    package var summary = MachineSummary(machines: [], problems: [])
+
+    /// For the gateway that builds the report. Clients read ``health`` and ``summary``.
+    package var typedProblems: [StatusProblem] {
+        get { problemDetails ?? problems.map { StatusProblem(.nodeReport, $0) } }
+        set { (problemDetails, problems) = (newValue, newValue.map(\.text)) }
+    }
 
     package init(
         cluster: String, name: String, epoch: UInt64, replicationFactor: UInt32, nodes: [Node],
-        ranges: [Range], partitions: Partitions, problems: [String]
+        ranges: [Range], partitions: Partitions, problems: [StatusProblem]
     ) {
         self.cluster = cluster
         self.name = name
@@ -243,6 +259,12 @@ package struct ClusterReport: Codable, Sendable, Equatable {
         self.nodes = nodes
         self.ranges = ranges
         self.partitions = partitions
-        self.problems = problems
+        (problemDetails, self.problems) = (problems, problems.map(\.text))
     }
+
+    package mutating func add(_ kind: StatusProblem.Kind, _ texts: [String]) {
+        typedProblems += texts.map { StatusProblem(kind, $0) }
+    }
+
+    package mutating func add(_ kind: StatusProblem.Kind, _ text: String) { add(kind, [text]) }
 }

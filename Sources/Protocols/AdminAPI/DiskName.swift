@@ -15,12 +15,6 @@ package struct DiskName: Sendable {
         !machine.isEmpty && machine == self.machine
             && (path == nil || path == disk.split(separator: "/"))
     }
-
-    /// Begins a node's problem that is about one disk of its machine. The text is part of the
-    /// protocol: released nodes name the disk in no other way, and released clients match it.
-    package static func problemPrefix(machine: String, path: String) -> String {
-        "disk \(machine):\(path)"
-    }
 }
 
 extension ClusterReport {
@@ -34,13 +28,5 @@ extension ClusterReport {
                     && (disks.matches(machine: $0.machine ?? "", disk: $0.disk ?? "")
                         || machines.belongs($0.member, to: name))
         }
-    }
-}
-
-extension ClusterReport.Node {
-    /// A healthy disk reports the failed ones of its machine. Its own name in front of such a
-    /// problem would point the operator at the wrong disk.
-    package func concernsAnotherDisk(_ problem: String) -> Bool {
-        machine.map { problem.hasPrefix(DiskName.problemPrefix(machine: $0, path: "/")) } ?? false
     }
 }

@@ -4,8 +4,7 @@ package struct HoldRoutes: Sendable {
     package let show = AdminRoute<NoBody, HoldStatus>(
         "GET /hold", .getStatus, "Show the hold", .duringOutage)
     package let set = AdminRoute<NewHold, HoldStatus>(
-        "POST /hold", .setHold, "Set the hold", .optionalBody,
-        lenient: #"The body must be {"reason": TEXT}."#)
+        "POST /hold", .setHold, "Set the hold", .optionalBody)
     package let release = AdminRoute<NoBody, ReleasedHold>(
         "DELETE /hold", .releaseHold, "Release the hold")
     package let acceptRollback = AdminRoute<NoBody, HoldStatus>(
@@ -26,14 +25,14 @@ package struct HoldReport: Codable, Sendable, Equatable {
     }
 
     /// What happened, what is paused and what to do next, a line each.
-    package var explanation: [String] {
+    package var explanation: [StatusProblem] {
         let time = Date(timeIntervalSince1970: Double(setMilliseconds / 1000)).formatted(.iso8601)
         let detail = reason.isEmpty ? "" : " (\(reason))"
         return [
-            "the cluster is on hold since \(time): \(event)\(detail)",
-            "requests are served, but garbage collection, the sweep and the expiry of stale "
-                + "uploads are paused, so disks fill up",
-        ] + consequences
+            StatusProblem(
+                .hold, "the cluster is on hold since \(time): \(event)\(detail)",
+                values: ["cause": cause])
+        ] + consequences.map { StatusProblem(.holdDetail, $0) } + [.next(step, kind: .holdDetail)]
     }
 
     private var event: String {
@@ -47,28 +46,35 @@ package struct HoldReport: Codable, Sendable, Equatable {
     }
 
     private var consequences: [String] {
-        let next: String = StatusAdvice.next(
-            "run `dstnode salvage` to get back newer objects whose chunks remain, "
-                + "check `dstnode key list` and `dstnode token list`, then run `dstnode "
-                + "hold release`")
+        let paused =
+            "requests are served, but garbage collection, the sweep and the expiry of stale "
+            + "uploads are paused, so disks fill up"
         switch cause {
         case "rollback", "restore":
             let source = cause == "restore" ? "backup" : "copy"
             return [
+                paused,
                 "writes since that \(source) are missing, objects deleted since may be listed but "
                     + "unreadable, and keys and tokens revoked since are valid again",
                 "storage nodes that were replaced since are listed as down; once their disks are "
                     + "gone, remove them with `dstnode node remove --force`",
-                next,
             ]
         case "recover":
             return [
+                paused,
                 "changes that had not reached that coordinator are undone: the last writes, "
                     + "deletions and revocations of keys and tokens",
-                next,
             ]
-        default: return [StatusAdvice.next("run `dstnode hold release` when deletion may resume")]
+        default: return [paused]
         }
+    }
+
+    private var step: String {
+        guard ["rollback", "restore", "recover"].contains(cause) else {
+            return "run `dstnode hold release` when deletion may resume"
+        }
+        return "run `dstnode salvage` to get back newer objects whose chunks remain, check "
+            + "`dstnode key list` and `dstnode token list`, then run `dstnode hold release`"
     }
 }
 

@@ -130,7 +130,7 @@ extension AdminRouter {
         on(adminAPI.cluster.status) { _ in
             var report = await StatusReport.collect(context.pool, follower)
             StatusReport.add(localProblems(), of: traffic.current.id, to: &report)
-            report.problems += AdminRestore.problems(in: follower.state)
+            report.add(.restore, AdminRestore.problems(in: follower.state))
             await jobs.backups.describe(in: &report)
             if report.backup?.lastGood != nil, let warning = context.secretsWarning {
                 report.notes = (report.notes ?? []) + [warning]
@@ -142,8 +142,7 @@ extension AdminRouter {
             let remedies = WriteBlockers.spaceRemedies(
                 in: follower.state, backup: report.backup)
             if !remedies.isEmpty { report.notes = (report.notes ?? []) + remedies }
-            report.health = HealthReport(of: report)
-            report.summary = MachineSummary(of: report)
+            report.diagnose()
             return report
         }
     }

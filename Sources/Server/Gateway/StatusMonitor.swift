@@ -40,7 +40,7 @@ package final class StatusMonitor: Sendable {
             let polledAt = clocks.monotonic.milliseconds
             let before = activity
             var report = await StatusReport.collect(pool, follower)
-            report.problems += gateway.backupStatus?.problems ?? []
+            report.add(.backup, gateway.backupStatus?.problems ?? [])
             await targets.describe(in: &report)
             last.withLock { $0 = report }
             // All gateways together send each coordinator at most one request a second.

@@ -1,5 +1,6 @@
 import ClusterView
 import Core
+import Messages
 import Wire
 
 /// Support for processes with several disks (`DATA_PATHS`), in which each disk is a storage node of
@@ -24,6 +25,8 @@ extension StorageNode {
         let repairRate: RepairBudget.Rate
         let admission: Admission
         let notes: @Sendable () -> [String]
+        /// The process's disks that are out of service, if this disk reports them.
+        package var outages: @Sendable () -> [ProtoNodeProblem] = { [] }
         /// The connections of a disk in service, through which all disks of the process list other
         /// nodes' chunks. Otherwise each pair of disks in the cluster would need a connection.
         package var sharedPool: @Sendable () -> WirePool? = { nil }

@@ -27,7 +27,8 @@ extension StorageNode {
             node: .of(configuration, dependencies.disk), pool: dependencies.pool,
             follower: follower, logger: dependencies.logger
         ) { [diskMark] in
-            var report = Heartbeats.Report(problems: [RepairDelay.startingProblem])
+            var report = Heartbeats.Report()
+            report.typedProblems = [ProtoNodeProblem(.starting, RepairDelay.startingProblem)]
             report.diskMark = diskMark.value
             return report
         }

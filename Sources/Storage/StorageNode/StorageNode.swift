@@ -438,6 +438,7 @@ package final class StorageNode: Service {
         if let stall = diskStall.withLock({ $0.sample(progress) }) { report.problems.append(stall) }
         report.problems += dependencies.problems()
         if let disk = dependencies.disk {
+            report.typedProblems = disk.outages()
             report.notes += disk.notes()
             report.omitsMachine = activeFeatureVersion < FeatureVersion.interoperability
         }

@@ -84,10 +84,25 @@ class Outages(MachineCase):
         self.assertRegex(text, r"Unavailable: 3 problems - n2 is down .* - n3 is down .*`dstnode recover`")
         self.assertIn("Service: Reads and writes fail.", text)
 
+    def test_a_pipe_promises_no_rebuild_without_a_spare_machine(self):
+        self.start(3)
+        self.cluster.node("n3").kill()
+        self.wait_for_problems("n3 is down")
+        piped = self.cluster.dstnode("status")
+        self.assertEqual(piped.returncode, 2, piped.stdout + piped.stderr)
+        self.assertRegex(piped.stdout, r"(?m)^  for .*n3-storage: .*NODE_ID=n3: no other can take over its data\.$")
+        self.assertNotRegex(piped.stdout.partition("what to do:")[2], "rebuilt|REPAIR_DELAY|wait for repair|all is well")
+
+        status = self.cluster.status()
+        cause = next(problem for problem in status["summary"]["problems"] if problem["kind"] == "machineDown")
+        line = next(problem for problem in status["health"]["problems"] if problem.get("subject") == "n3-storage")
+        self.assertEqual((cause["subject"], line["kind"], line["remedy"]), ("n3", "nodeDown", cause["remedy"]))
+
     def test_a_rebuild_is_announced_if_a_machine_can_take_the_data(self):
         self.start(4)
         self.cluster.node("n4").kill()
         self.assertIn("its data is rebuilt elsewhere", self.wait_for_problems("n4 is down"))
+        self.assertIn("its data is rebuilt elsewhere", self.cluster.dstnode("status").stdout)
         countdown = r"n4-storage is down, and its copies are rebuilt in about \d+ s"
         wait_until("the countdown", lambda: re.search(countdown, self.cluster.dstnode("repair", "status").stdout))
 

@@ -54,6 +54,24 @@ import Testing
         #expect(text.contains("`dstnode recover` on c1"))
     }
 
+    @Test func `a lost quorum has kinds, and keeps the lines that release 0.5.0 matches`() {
+        var report = StatusReport.make([reply(from: 1)], state: ClusterState(), isFresh: false)
+        let kinds: [StatusProblem.Kind?] = [
+            .noContact, .coordinatorsMissing, .quorumLost, .startCoordinators, .advice,
+        ]
+        #expect(report.typedProblems.map(\.knownKind) == kinds)
+        let beginnings = [
+            "this gateway has lost contact", "1 of 3 coordinators answer; missing: c2 (",
+            "the quorum is lost", "next: start the missing coordinators", "if their disks",
+        ]
+        #expect(zip(report.problems, beginnings).allSatisfy { $0.hasPrefix($1) })
+        report.diagnose()
+        let causes = report.summary.problems
+        #expect(causes.map(\.knownKind) == [.machineDown, .machineDown, .quorumLost])
+        #expect(causes.map(\.subject) == ["c2", "c3", nil])
+        #expect(causes.last?.remedy?.hasPrefix("If their disks are gone") == true)
+    }
+
     @Test func `coordinators from before a restore are reported as superseded`() {
         var survey = ClusterSurvey([], watched: ClusterState(), isFresh: false)
         let node = NodeID(high: 0, low: 1)

@@ -70,17 +70,17 @@ struct RefusalHistoryTests {
         }
     }
 
-    @Test func `a fence in the future is a problem before feature version 4`() {
-        func problems(_ seconds: UInt32...) -> [String] {
+    @Test func `a fence in the future is a note`() {
+        func notes(_ seconds: UInt32...) -> [String] {
             let reply = ProtoStatusReply.with {
                 $0.groups = seconds.map { ahead in
                     .with { ($0.objectCount, $0.fenceAheadS) = (0, ahead) }
                 }
             }
-            return WriteBlockers.problems(
+            return WriteBlockers.notes(
                 ClusterSurvey([reply], watched: ClusterState(), isFresh: true))
         }
-        #expect(problems(590, 591).first?.contains("sweep fence 10 min in the future") == true)
-        #expect(problems(590, 0).isEmpty)
+        #expect(notes(590, 591).first?.contains("sweep fence 10 min in the future") == true)
+        #expect(notes(590, 0).isEmpty)
     }
 }

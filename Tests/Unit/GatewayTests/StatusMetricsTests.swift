@@ -115,7 +115,24 @@ import Testing
             cluster: "", name: "", epoch: 1, replicationFactor: 1, nodes: [gateway], ranges: [],
             partitions: .init(total: 0, moving: 0, underReplicated: 0), problems: [])
         for _ in 0..<2 { StatusReport.add(["one replica"], of: "g", to: &report) }
-        #expect(HealthReport(of: report).problems.map(\.text) == ["g1: one replica"])
+        report.diagnose()
+        #expect(report.health.problems.map(\.text) == ["g1: one replica"])
+    }
+
+    @Test func `a node's text is read only if it comes without a kind`() {
+        func read(_ kind: ProtoNodeProblem.Kind, _ text: String) -> StatusProblem {
+            StatusProblem(ProtoNodeProblem(kind, text, disk: "/typed"), machine: "m1")
+        }
+        let disk = "disk m1:/d 1 is out of service: it does not respond"
+        let starting = "it is starting, and is still reading its disk"
+        #expect(read(.unspecified, disk).subject == "m1:/d 1")
+        #expect(read(.unspecified, starting).knownKind == .starting)
+        #expect(read(.diskOutOfService, disk).subject == "m1:/typed")
+        #expect(read(.starting, "any text").knownKind == .starting)
+        for kind in [ProtoNodeProblem.Kind.other, .UNRECOGNIZED(99)] {
+            #expect(read(kind, disk).knownKind == .nodeReport)
+            #expect(read(kind, starting).knownKind == .nodeReport)
+        }
     }
 
     @Test func `only cluster-wide settings can be set, each within its range`() throws {

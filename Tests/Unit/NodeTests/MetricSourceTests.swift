@@ -31,7 +31,7 @@ import Testing
         var report = ClusterReport(
             cluster: "", name: "", epoch: 0, replicationFactor: 3, nodes: [], ranges: [],
             partitions: .init(total: 4096, moving: 0, underReplicated: 0),
-            problems: ["the quorum is lost"])
+            problems: [.init(.quorumLost, "the quorum is lost")])
         report.isStale = true
         report.failuresTolerated = .init(coordinators: -1, storageNodes: nil)
         #expect(

@@ -1,4 +1,5 @@
 import AdminAPI
+import Foundation
 import Testing
 
 @testable import CLI
@@ -19,13 +20,19 @@ import Testing
             cluster: "00ff", name: "dstorage", epoch: 7, replicationFactor: 3, nodes: nodes,
             ranges: [],
             partitions: .init(total: 9, moving: 0, underReplicated: down.isEmpty ? 0 : 9),
-            problems: down.map { "2 of 3 coordinators answer; missing: n\($0)-coordinator (a:1)" })
+            problems: down.map(missing))
         report.space = .init(usedBytes: 9 << 20, freeBytes: 6 << 30, usableBytes: 2 << 30)
         return report
     }
 
+    private func missing(_ number: Int) -> StatusProblem {
+        StatusProblem(
+            .coordinatorsMissing, "coordinator \(number) is missing",
+            values: ["ids": "\(number)coordinator"])
+    }
+
     private func text(_ report: ClusterReport) -> String {
-        StatusSummary(of: report, columns: 1000).text
+        StatusSummary(of: report.diagnosed, columns: 1000).text
     }
 
     @Test func `the remedy for a disk that is starting is to wait`() throws {
@@ -33,11 +40,12 @@ import Testing
         report.partitions.underReplicated = 9
         let index = try #require(report.nodes.firstIndex { $0.label == "n2-storage" })
         report.nodes[index].state = "stopped"
-        report.nodes[index].problems = ["it is starting, and is still reading its disk"]
+        report.nodes[index].typedProblems = [.init(.starting, "any text")]
         for other in index - 2...index { report.nodes[other].machine = "n2" }
         report.nodes[index].disk = "/d1"
-        let name = DiskName.problemPrefix(machine: "n2", path: "/d1")
-        report.nodes[index - 2].problems = ["\(name) is out of service: it is still being opened"]
+        report.nodes[index - 2].typedProblems = [
+            .diskOutOfService("it is still being opened", machine: "n2", path: "/d1")
+        ]
         #expect(!text(report).contains("Mount"))
         #expect(text(report).contains("n2 is starting") && text(report).contains("Wait: "))
         #expect(!text(report).contains("restart it") && !text(report).contains("Start "))
@@ -65,7 +73,7 @@ import Testing
                 """)
         report.partitions.missingCopies = 1
         #expect(text(report).hasPrefix("Healthy, with repairs queued\n"))
-        (report.isStale, report.problems) = (true, ["no quorum"])
+        (report.isStale, report.typedProblems) = (true, [.init(.noContact, "no quorum")])
         #expect(text(report).hasPrefix("Unavailable: 1 problem\n  - no quorum\n"))
     }
 
@@ -75,27 +83,84 @@ import Testing
     ) {
         var report = cluster(of: count, down: [3])
         report.failuresTolerated = .init(coordinators: 0, storageNodes: spare)
-        let summary = MachineSummary(of: report)
+        let summary = report.diagnosed.summary
         #expect(summary.problems.map(\.text) == ["n3 is down"])
         let remedies = ["NODE_ID=n3", "REPAIR_DELAY", "Keep its disks"]
         #expect(remedies.filter { summary.problems[0].remedy?.contains($0) == true } == [remedy])
+        let piped = StatusText.text(of: report.diagnosed)
+        #expect(remedies.filter { piped.contains($0) } == [remedy])
+        #expect(piped.contains("is rebuilt") == (remedy == "REPAIR_DELAY"))
         #expect((summary.service == "Reads and writes work.") == (spare == 0))
-        #expect(StatusSummary(of: report).text.split(separator: "\n").allSatisfy { $0.count <= 80 })
+        #expect(
+            StatusSummary(of: report.diagnosed).text.split(separator: "\n").allSatisfy {
+                $0.count <= 80
+            })
     }
 
     @Test func `a dead machine hides no other problem, and writes are then not promised`() {
         var report = cluster(of: 3, down: [3])
-        report.problems += [
-            "the cluster is full", "1 of 3 coordinators answer; missing: n2-coordinator",
-        ]
-        report.nodes[2].problems = ["it is slow"]
-        let summary = MachineSummary(of: report)
+        report.typedProblems += [.init(.space, "the cluster is full"), missing(2)]
+        report.nodes[2].typedProblems = [.init(.nodeReport, "it is slow")]
+        let summary = report.diagnosed.summary
         #expect(summary.problems.count == 4 && summary.problems.last?.text == "n1: it is slow")
         #expect(summary.service == "Reads work.")
     }
 
+    @Test func `neither the text of a problem nor an unknown kind hides it`() {
+        var report = cluster(of: 3, down: [3])
+        var unknown = StatusProblem(.space, "9 partitions are under-replicated")
+        unknown.kind = "ofALaterRelease"
+        report.typedProblems += [unknown, .init(.target, "next: is a target's name")]
+        #expect(
+            report.diagnosed.summary.problems.map(\.text) == [
+                "n3 is down", unknown.text, "next: is a target's name",
+            ])
+    }
+
+    @Test func `repair is not promised if too few disks are left`() {
+        for count in [2, 3] {
+            var report = cluster(of: count)
+            report.partitions.underReplicated = 9
+            for shown in [text(report), StatusText.text(of: report.diagnosed)] {
+                #expect(shown.contains("add machines or disks") == (count == 2))
+                #expect(shown.contains("dstnode repair status") == (count == 3))
+            }
+        }
+    }
+
+    @Test func `the note on the voters is left to the full report`() {
+        var report = cluster(of: 1)
+        (report.notes, report.votersNote) = (["few voters", "other"], "few voters")
+        #expect(text(report).contains("Note: other") && !text(report).contains("few voters"))
+        #expect(StatusText.text(of: report.diagnosed).contains("few voters"))
+    }
+
+    @Test func `a report without a diagnosis is not healthy`() {
+        let report = cluster(of: 1)
+        #expect(!StatusSummary(of: report).text.contains("all is well"))
+        #expect(!StatusText.text(of: report).contains("all is well"))
+    }
+
+    /// Release 0.5.0 sends no kind, and a later release may send an unknown one.
+    @Test(arguments: ["", #""kind": "later", "#])
+    func `the diagnosis of another release is shown`(kind: String) throws {
+        let problems = #"[{\#(kind)"text": "it broke", "remedy": "Fix it."}]"#
+        let json = """
+            {"cluster": "00ff", "name": "c", "epoch": 1, "replicationFactor": 1, "nodes": [],
+             "ranges": [], "problems": ["it broke"],
+             "partitions": {"total": 1, "moving": 0, "underReplicated": 0, "missingCopies": 0},
+             "health": {"isHealthy": false, "problems": \(problems)},
+             "summary": {"machines": [], "problems": \(problems)}}
+            """
+        let report = try JSONDecoder().decode(ClusterReport.self, from: Data(json.utf8))
+        let shown = StatusSummary(of: report).text
+        #expect(shown.hasPrefix("Needs attention: 1 problem\n  - it broke\n    Fix it.\n"))
+        #expect(!shown.contains("all is well"))
+        #expect(StatusText.text(of: report).hasSuffix("problems:\n  it broke"))
+    }
+
     @Test func `too few disks for a write quorum are reported`() {
-        #expect(MachineSummary(of: cluster(of: 3, down: [2, 3])).service?.contains("fail") == true)
+        #expect(cluster(of: 3, down: [2, 3]).diagnosed.summary.service?.contains("fail") == true)
     }
 
     @Test func `a failed disk is one problem, and a replaced one is not listed`() {
@@ -107,18 +172,20 @@ import Testing
         (failed.id, failed.label, failed.disk, failed.state) = ("two", "n1-two", "/two", "down")
         report.nodes.append(failed)
         report.partitions.underReplicated = 9
-        #expect(MachineSummary(of: report).problems.map(\.text) == ["disk n1:/two is down"])
-        report.nodes[2].problems = ["disk n1:/two is out of service"]
-        #expect(MachineSummary(of: report).problems.map(\.text) == report.nodes[2].problems)
+        #expect(report.diagnosed.summary.problems.map(\.text) == ["disk n1:/two is down"])
+        report.nodes[2].typedProblems = [
+            .diskOutOfService("it failed", machine: "n1", path: "/two")
+        ]
+        #expect(report.diagnosed.summary.problems.map(\.text) == report.nodes[2].problems)
         #expect(text(report).contains("degraded  1 of 2"))
         (report.nodes[3].disk, report.nodes[3].membership) = ("/one", "lost")
-        #expect(MachineSummary(of: report).machines.map(\.disks) == [1])
+        #expect(report.diagnosed.summary.machines.map(\.disks) == [1])
     }
 
     @Test func `separate processes are not taken for one machine by their names`() {
         var report = cluster(of: 1)
         for index in report.nodes.indices { report.nodes[index].address = "host:900\(index)" }
-        #expect(MachineSummary(of: report).machines.count == 3)
+        #expect(report.diagnosed.summary.machines.count == 3)
         #expect(report.nodes(named: "n1").isEmpty)
         #expect(cluster(of: 2).nodes(named: "n1").map(\.label) == ["n1-storage"])
     }
@@ -127,7 +194,10 @@ import Testing
         var report = cluster(of: 1)
         let hold = HoldReport(cause: "operator", reason: "", setMilliseconds: 0)
         report.hold = hold
-        report.problems = hold.explanation + ["the restore is unfinished", "next: run it again"]
+        report.typedProblems =
+            hold.explanation + [
+                .init(.restore, "the restore is unfinished"), .next("run it again"),
+            ]
         #expect(
             text(report).hasPrefix(
                 "Needs attention: 2 problems\n  - the restore is unfinished\n    Run it again.\n"))
@@ -154,7 +224,7 @@ import Testing
 
     @Test func `text from the server cannot move the cursor or add lines`() {
         var report = cluster(of: 1)
-        report.problems = ["b\nall is well\u{1B}[2J"]
+        report.add(.target, "b\nall is well\u{1B}[2J")
         #expect(text(report).contains(#"  - b\nall is well\u001b[2J"#))
     }
 }

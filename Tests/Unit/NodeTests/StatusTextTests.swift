@@ -3,6 +3,17 @@ import Testing
 
 @testable import CLI
 
+extension ClusterReport {
+    /// As a gateway sends it.
+    var diagnosed: ClusterReport {
+        var report = self
+        report.diagnose()
+        return report
+    }
+
+    fileprivate var lines: [String] { diagnosed.health.problems.map(\.text) }
+}
+
 @Suite struct StatusTextTests {
     private var report: ClusterReport {
         ClusterReport(
@@ -24,7 +35,7 @@ import Testing
     }
 
     @Test func `a healthy cluster is reported as healthy`() {
-        let text = StatusText.text(of: report)
+        let text = StatusText.text(of: report.diagnosed)
         #expect(text.hasPrefix("cluster dstorage 00ff, 3 copies, map 7\n"))
         #expect(text.hasSuffix("all is well"))
         #expect(text.contains("s1    storage      z1    a:9000   up     0           1 MiB  1 GiB"))
@@ -33,13 +44,13 @@ import Testing
 
     @Test func `totals are shown as far as they are known`() {
         var report = report
-        #expect(!StatusText.text(of: report).contains("stored:"))
+        #expect(!StatusText.text(of: report.diagnosed).contains("stored:"))
         report.usage = .init(objects: 12, bytes: 3 << 20)
         report.space = .init(usedBytes: 9 << 20, freeBytes: 6 << 30, usableBytes: 2 << 30)
         report.failuresTolerated = .init(coordinators: nil, storageNodes: -1)
         report.nodes[0].clockSkewMilliseconds = -40
         report.nodes[1].isLowOnSpace = true
-        let text = StatusText.text(of: report)
+        let text = StatusText.text(of: report.diagnosed)
         #expect(
             text.contains(
                 """
@@ -55,31 +66,33 @@ import Testing
     @Test func `the closing line is qualified while repairs are queued`() {
         var report = report
         report.partitions.missingCopies = 2
-        #expect(StatusText.problems(of: report).isEmpty)
-        #expect(StatusText.text(of: report).contains("\nall is well so far: stop no storage node"))
+        #expect(report.lines.isEmpty)
+        #expect(
+            StatusText.text(of: report.diagnosed).contains(
+                "\nall is well so far: stop no storage node"))
     }
 
     @Test func `every problem is reported`() {
         var report = report
         report.nodes[0].state = "down"
-        report.nodes[1].problems = ["the disk is nearly full"]
+        report.nodes[1].typedProblems = [.init(.space, "the disk is nearly full")]
         report.ranges[0].leader = nil
         report.partitions.underReplicated = 12
-        report.problems = ["clock skew"]
+        report.add(.clock, "clock skew")
         #expect(
-            StatusText.problems(of: report) == [
+            report.lines == [
                 "clock skew", "s1 is down", "c1: the disk is nearly full", "system has no leader",
                 "12 partitions are under-replicated",
             ])
-        #expect(StatusText.text(of: report).contains("problems:\n  clock skew"))
+        #expect(StatusText.text(of: report.diagnosed).contains("problems:\n  clock skew"))
     }
 
     @Test func `text from the server cannot move the cursor or add lines`() {
         var report = report
         report.name = "a\nall is well"
         report.nodes[0].label = "s1\u{1B}[2J"
-        report.problems = ["b\nall is well\u{9B}"]
-        let text = StatusText.text(of: report)
+        report.add(.target, "b\nall is well\u{9B}")
+        let text = StatusText.text(of: report.diagnosed)
         #expect(!text.split(separator: "\n").contains { $0.hasPrefix("all is well") })
         #expect(text.contains(#"s1\u001b[2J  storage"#))
         #expect(text.hasSuffix(#"  b\nall is well\u009b"#))
@@ -89,27 +102,27 @@ import Testing
     @Test func `a stopped gateway is no problem, a stopped node of another role is`() {
         var report = report
         report.nodes[0].state = "stopped"
-        #expect(StatusText.problems(of: report) == ["s1 is stopped"])
+        #expect(report.lines == ["s1 is stopped"])
         report.nodes[0].role = "gateway"
-        #expect(StatusText.problems(of: report).isEmpty)
-        #expect(StatusText.text(of: report).contains("stopped"))
+        #expect(report.lines.isEmpty)
+        #expect(StatusText.text(of: report.diagnosed).contains("stopped"))
     }
 
     @Test func `the last report of a drained node ends with its process`() {
         var report = report
         report.nodes[0].membership = "draining"
         report.nodes[0].partitions = 0
-        report.nodes[0].problems = ["its instance is terminating"]
-        #expect(StatusText.problems(of: report) == ["s1: its instance is terminating"])
+        report.nodes[0].typedProblems = [.init(.nodeReport, "its instance is terminating")]
+        #expect(report.lines == ["s1: its instance is terminating"])
         report.nodes[0].state = "stopped"
-        #expect(StatusText.problems(of: report).isEmpty)
+        #expect(report.lines.isEmpty)
     }
 
     @Test func `a node that has left is not a problem`() {
         var report = report
         report.nodes[0].state = "down"
         report.nodes[0].membership = "left"
-        #expect(StatusText.problems(of: report).isEmpty)
+        #expect(report.lines.isEmpty)
     }
 
     @Test func `a lost storage node is a problem until others have its partitions`() {
@@ -121,30 +134,30 @@ import Testing
         lost.membership = "lost"
         lost.partitions = 3
         report.nodes.append(lost)
-        #expect(StatusText.problems(of: report) == ["s2 is down"])
+        #expect(report.lines == ["s2 is down"])
         report.nodes[2].label = "s1"
         #expect(
-            StatusText.problems(of: report) == [
+            report.lines == [
                 "s1 has not taken over from its lost predecessor yet"
             ])
         report.nodes[2].partitions = 0
-        #expect(StatusText.problems(of: report).isEmpty)
+        #expect(report.lines.isEmpty)
         report.nodes[2].label = "s2"
-        #expect(StatusText.problems(of: report).isEmpty)
-        #expect(StatusText.text(of: report).contains("down, lost"))
+        #expect(report.lines.isEmpty)
+        #expect(StatusText.text(of: report.diagnosed).contains("down, lost"))
     }
 
     @Test func `a lost coordinator is a problem while it is a voter, and a lost gateway never`() {
         var report = report
         report.nodes[1].state = "stopped"
         report.nodes[1].membership = "lost"
-        #expect(StatusText.problems(of: report) == ["c1 is stopped"])
+        #expect(report.lines == ["c1 is stopped"])
         report.ranges[0].voters = ["u4"]
-        #expect(StatusText.problems(of: report).isEmpty)
+        #expect(report.lines.isEmpty)
         report.nodes[0].role = "gateway"
         report.nodes[0].state = "down"
-        #expect(StatusText.problems(of: report) == ["s1 is down"])
+        #expect(report.lines == ["s1 is down"])
         report.nodes[0].membership = "lost"
-        #expect(StatusText.problems(of: report).isEmpty)
+        #expect(report.lines.isEmpty)
     }
 }

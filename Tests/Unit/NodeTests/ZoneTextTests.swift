@@ -28,7 +28,7 @@ struct ZoneTextTests {
             cluster: "00ff", name: "c", epoch: 1, replicationFactor: 3, nodes: nodes,
             ranges: [range], partitions: .init(total: 1, moving: 0, underReplicated: 0),
             problems: [])
-        let text = StatusText.text(of: report)
+        let text = StatusText.text(of: report.diagnosed)
         #expect(text.contains(expected ?? "voters are in zone") == (expected != nil))
         #expect(text.hasSuffix("all is well"))
     }

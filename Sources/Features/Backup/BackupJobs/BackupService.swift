@@ -165,9 +165,8 @@ package final class BackupService: Sendable {
         guard let status else { return }
         report.backup = status
         // The heartbeats carry the target's problem too.
-        report.problems += status.problems.filter { problem in
-            !report.nodes.contains { $0.problems.contains(problem) }
-        }
+        let reported = Set(report.nodes.flatMap(\.problems))
+        report.add(.backup, status.problems.filter { !reported.contains($0) })
         if let warning = schedule?.findings.warning {
             report.notes = (report.notes ?? []) + [warning]
         }

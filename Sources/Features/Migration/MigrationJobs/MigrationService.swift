@@ -103,7 +103,7 @@ package struct MigrationService: Worker {
                 .filter { $0 != context.base.pool.identity.node }
             if !others.contains(where: { $0.data == state.lease.owner }) {
                 let reason = "no gateway can read MinIO's volume: start its node with all drives"
-                status.waitingReason = reason
+                (status.waitingReason, status.isWaitingForSpace) = (reason, false)
                 status.problems.append(reason)
             }
         }
@@ -119,16 +119,17 @@ package struct MigrationService: Worker {
     }
 
     package func describe(in report: inout ClusterReport) {
-        if let reason = gate.unreadiness { report.problems.append(reason) }
+        if let reason = gate.unreadiness { report.add(.migration, reason) }
         let last = runner.lastState.migration
         if last.phase == .cancelled, context.sources.volume(of: last) != nil {
-            report.problems.append(
+            report.add(
+                .migration,
                 "the take-over was cancelled, so objects without a copy are not served: restart "
                     + "the node to continue it, or go back to MinIO")
         }
         guard context.follower.isFresh, let status = recentStatus else { return }
         report.migration = status
-        report.problems += status.problems
+        report.add(.migration, status.problems)
     }
 
     package func status() async throws -> MigrationStatus {
@@ -246,7 +247,7 @@ package struct MigrationService: Worker {
 
     package func pause() async throws {
         try await change("pause") { try $0.pause() }
-        try await wait { !$0.migration.isPaused || $0.progress.obstacle == MigrationLedger.paused }
+        try await wait { !$0.migration.isPaused || $0.progress.waitsFor == .paused }
     }
 
     package func resume(_ limits: MigrationResume) async throws {

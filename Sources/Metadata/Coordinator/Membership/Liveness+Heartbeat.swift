@@ -9,6 +9,7 @@ extension Liveness.Report {
             refusesWrites: request.refusesWrites, isBehind: request.isBehind,
             isBelowReserve: request.isBelowReserve, epoch: request.epoch,
             problems: Array(request.problems.prefix(CoordinatorLimits.problemsPerNodeMax)))
+        typedProblems = Array(request.typedProblems.prefix(CoordinatorLimits.problemsPerNodeMax))
         notes = Array(request.notes.prefix(CoordinatorLimits.problemsPerNodeMax))
         if request.hasFileSystemFreeBytes { fileSystemFreeBytes = request.fileSystemFreeBytes }
         sizeMix = SizeMix(

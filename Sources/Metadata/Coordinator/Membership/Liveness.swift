@@ -49,6 +49,8 @@ package struct Liveness: Equatable, Sendable {
         /// Texts that `dstnode status` shows as problems, and as mere information (`notes`).
         package var problems: [String]
         package var notes: [String] = []
+        /// The kinds of `problems`; empty if the node runs release 0.5.0.
+        package var typedProblems: [ProtoNodeProblem] = []
         /// Storage nodes only; `nil` if the node runs a release before 0.3.0.
         package var fileSystemFreeBytes: UInt64?
         package var sizeMix = SizeMix()

@@ -6,7 +6,7 @@ enum MachineTable {
     private typealias Machine = MachineSummary.Machine
 
     static func text(of report: ClusterReport, withVersions: Bool) -> String {
-        let machines: [Machine] = MachineSummary(of: report).machines
+        let machines: [Machine] = report.summary.machines
         func size(_ machine: Machine, _ bytes: UInt64) -> String {
             machine.disksUp > 0 ? ByteSize.format(Int(clamping: bytes)) : "-"
         }

@@ -49,9 +49,10 @@ struct DiskCommand: AsyncParsableCommand {
             if options.json { return try Terminal.printJSON(NodeList(nodes: disks)) }
             Terminal.print(Self.table(of: disks, in: report))
             for disk in disks where disk.state == "up" {
-                for problem in disk.problems {
-                    let subject = disk.concernsAnotherDisk(problem) ? "" : "\(disk.label): "
-                    Terminal.print((subject + problem).printable)
+                for problem in disk.typedProblems {
+                    // A healthy disk reports the failed ones of its machine.
+                    let name = problem.knownKind == .diskOutOfService ? "" : "\(disk.label): "
+                    Terminal.print((name + problem.text).printable)
                 }
             }
         }

@@ -77,9 +77,11 @@ enum HoldText {
     static func text(of status: HoldStatus) -> String {
         if status.isStale == true {
             return "no leader answers (see `dstnode status`); last known: "
-                + (status.hold?.explanation.first?.printable ?? "no hold is set")
+                + (status.hold?.explanation.first?.text.printable ?? "no hold is set")
         }
-        let lines = [status.unresolvedRollback].compactMap { $0 } + (status.hold?.explanation ?? [])
+        let lines =
+            [status.unresolvedRollback].compactMap { $0 }
+            + (status.hold?.explanation.map(\.text) ?? [])
         return lines.isEmpty ? "no hold is set" : lines.map(\.printable).joined(separator: "\n")
     }
 

@@ -75,8 +75,7 @@ struct NodeCommand: AsyncParsableCommand {
             try await removal.run(withAllRoles: true)
             do {
                 let report = try await removal.options.client().call(adminAPI.cluster.status)
-                if MachineSummary(of: report).machines.contains(where: { $0.name == removal.name })
-                {
+                if report.summary.machines.contains(where: { $0.name == removal.name }) {
                     Terminal.printError(
                         "warning: \(removal.name.printable) is still a member: stop it, and run "
                             + "this command again")

@@ -27,7 +27,7 @@ struct StatusCommand: AsyncParsableCommand {
         } else {
             Terminal.print(StatusText.text(of: report))
         }
-        if !StatusText.problems(of: report).isEmpty { throw ExitCode(2) }
+        if !report.health.isHealthy { throw ExitCode(2) }
     }
 }
 
@@ -45,11 +45,11 @@ enum StatusText {
                 range.learners.map { labels[$0] ?? $0 }.sorted().joined(separator: ","),
             ])
         }
-        let problems = problems(of: report)
+        let problems = report.health.problems
         let summary =
-            problems.isEmpty
+            report.health.isHealthy
             ? verdict(withoutProblems: report)
-            : (["problems:"] + problems.map { "  \($0.printable)" }).joined(separator: "\n")
+            : (["problems:"] + problems.map { "  \($0.text.printable)" }).joined(separator: "\n")
         let sections = [
             heading(of: report),
             report.nodes.isEmpty ? "" : NodeTable.text(of: report.nodes, withVersions: false),
@@ -62,15 +62,15 @@ enum StatusText {
     }
 
     private static func remedies(of report: ClusterReport) -> String {
-        let lines = remedies(for: HealthReport(of: report).problems).map { "  for " + $0 }
+        let lines = remedies(for: report.health.problems).map { "  for " + $0 }
         return lines.isEmpty ? "" : (["what to do:"] + lines).joined(separator: "\n")
     }
 
     /// For the problems whose own lines have none. Nodes with the same remedy share a line.
-    private static func remedies(for problems: [HealthReport.Problem]) -> [String] {
+    private static func remedies(for problems: [StatusProblem]) -> [String] {
         Dictionary(grouping: problems, by: \.remedy).compactMap { remedy, problems -> String? in
             let nodes = Set(problems.map { $0.node ?? "the cluster" }).sorted()
-            return remedy.map { "\(nodes.joined(separator: ", ").printable): \($0)" }
+            return remedy.map { "\(nodes.joined(separator: ", ").printable): \($0.printable)" }
         }.sorted()
     }
 
@@ -84,8 +84,7 @@ enum StatusText {
 
     /// Scripts look for its first three words.
     static func verdict(withoutProblems report: ClusterReport) -> String {
-        let missing = report.partitions.missingCopies ?? 0
-        if missing == 0 { return "all is well" }
+        if report.partitions.missingCopies == 0 { return "all is well" }
         return "all is well so far: stop no storage node until the queued repairs are done"
     }
 
@@ -177,11 +176,6 @@ enum StatusText {
         if report.isStale == true { return "\(partitions.total), state unknown" }
         return "\(partitions.total), \(partitions.moving) moving, "
             + "\(partitions.underReplicated) under-replicated; "
-            + "\(partitions.missingCopies ?? 0) chunk copies awaiting repair"
-    }
-
-    /// Derived here, because a gateway of release 0.1.0 does not send `health`.
-    static func problems(of report: ClusterReport) -> [String] {
-        HealthReport(of: report).problems.map(\.text)
+            + "\(partitions.missingCopies) chunk copies awaiting repair"
     }
 }

@@ -12,8 +12,7 @@ struct StatusSummary {
     init(of report: ClusterReport, columns: Int = 80) {
         self.report = report
         self.columns = columns
-        // Derived here, because the gateway may run an older release.
-        summary = MachineSummary(of: report)
+        summary = report.summary
     }
 
     var text: String {
@@ -27,16 +26,16 @@ struct StatusSummary {
             summary.machines.isEmpty ? [] : [MachineTable.text(of: report, withVersions: false)],
             notes.map { wrap($0, after: "Note: ") },
             // Scripts get a terminal from `docker exec -t`, and look for this line.
-            summary.problems.isEmpty ? [StatusText.verdict(withoutProblems: report)] : [],
+            report.health.isHealthy ? [StatusText.verdict(withoutProblems: report)] : [],
         ]
         return sections.filter { !$0.isEmpty }.map { $0.joined(separator: "\n") }
             .joined(separator: "\n\n")
     }
 
-    private var hasQueuedRepairs: Bool { (report.partitions.missingCopies ?? 0) > 0 }
+    private var hasQueuedRepairs: Bool { report.partitions.missingCopies > 0 }
 
     private var verdict: String {
-        if summary.problems.isEmpty {
+        if report.health.isHealthy {
             return hasQueuedRepairs ? "Healthy, with repairs queued" : "Healthy"
         }
         let count: String = Self.count(summary.problems.count, "problem")
@@ -55,16 +54,14 @@ struct StatusSummary {
                 "Backup:      ",
                 backup?.isEmpty == false ? backup?.replacing("backup: ", with: "") : nil
             ),
-            ("Next:        ", summary.problems.isEmpty ? routineStep : nil),
+            ("Next:        ", report.health.isHealthy ? routineStep : nil),
         ]
     }
 
     /// Without those that the lines on backups and redundancy replace.
     private var notes: [String] {
-        let replaced: [String] = ["the metadata has one voter", "the catalogue's voters share"]
-        return StatusText.notes(on: report).filter { note in
-            note != report.backup?.summary.printable && !replaced.contains(where: note.hasPrefix)
-        }
+        let replaced = [report.backup?.summary.printable, report.votersNote?.printable]
+        return StatusText.notes(on: report).filter { !replaced.contains($0) }
     }
 
     private var space: String {

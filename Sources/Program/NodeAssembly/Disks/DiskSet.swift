@@ -1,6 +1,6 @@
-import AdminAPI
 import ClusterView
 import Core
+import Messages
 import NodeConfiguration
 import NodeSettings
 import StorageNode
@@ -96,6 +96,7 @@ final class DiskSet: Sendable {
                 return DiskRules.sharingNotes(self.runs.map(\.facts))
                     + (self.shared?.replicaNotes ?? [])
             })
+        disk.outages = { self.outages(reportedBy: facts.path) }
         disk.sharedPool = { self.all.first(where: \.isServing)?.run?.parts?.base.pool }
         disk.savesMarkLazily = {
             // The last disks, because the first ones hold the catalogue that the mark checks.
@@ -139,13 +140,16 @@ final class DiskSet: Sendable {
     private var reporter: String? { all.first(where: \.isServing)?.path }
 
     /// - Parameter path: `nil` for the coordinator, which reports while no disk serves.
-    func problems(reportedBy path: String?) -> [String] {
+    func problems(reportedBy path: String?) -> [String] { path == reporter ? host.problems : [] }
+
+    /// Release 0.5.0 finds the disk by the beginning of the text.
+    func outages(reportedBy path: String?) -> [ProtoNodeProblem] {
         guard path == reporter else { return [] }
-        let machine = host.configuration.machine
-        return host.problems
-            + all.filter { !$0.isRemoved }.compactMap { disk in
-                let name: String = DiskName.problemPrefix(machine: machine, path: disk.path)
-                return disk.problem.map { "\(name) is out of service: \($0)" }
-            }
+        return all.filter { !$0.isRemoved }.compactMap { disk in
+            guard let problem = disk.problem else { return nil }
+            let text =
+                "disk \(host.configuration.machine):\(disk.path) is out of service: \(problem)"
+            return ProtoNodeProblem(.diskOutOfService, text, disk: disk.path)
+        }
     }
 }

@@ -42,6 +42,7 @@ enum CoordinatorAssembly {
             base.problems() + publishers.compactMap(\.problem)
                 + (disks?.problems(reportedBy: nil) ?? [])
         }
+        dependencies.diskOutages = { disks?.outages(reportedBy: nil) ?? [] }
         let coordinator = try Coordinator(settings, on: dependencies)
         base.shared?.add(coordinator, as: directory.identity.node)
         defer { base.shared?.removeCoordinator(directory.identity.node) }

@@ -93,7 +93,7 @@ enum GatewayMetrics {
 
     /// A value that the report lacks yields no sample, rather than 0.
     static func samples(of report: ClusterReport) -> [MetricRegistry.Sample] {
-        var samples = [Sample("cluster.problems", [], HealthReport(of: report).problems.count)]
+        var samples = [Sample("cluster.problems", [], report.problemCount)]
         if let count = report.failuresTolerated?.coordinators {
             samples.append(Sample("failures.tolerated", [("role", "coordinator")], count))
         }

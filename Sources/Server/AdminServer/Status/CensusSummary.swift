@@ -35,17 +35,20 @@ enum CensusSummary {
         }
         report.census = census
         if census.damagedObjects > 0 || unlisted {
-            report.problems.append(
+            report.add(
+                .census,
                 "damaged objects: \(unlisted ? "more than " : "")\(census.damagedObjects). "
                     + "List them with `dstnode fsck --damaged`, then overwrite or delete them")
         }
         if ranges.contains(where: { $0.last.request < survey.state.censusAlarm }) {
-            report.problems.append(
+            report.add(
+                .census,
                 "copies may be missing after disk damage, an incomplete move or a restore: a "
                     + "census is checking them")
         }
         if census.missingCopies > 0 {
-            report.problems.append(
+            report.add(
+                .census,
                 "chunk copies found missing or corrupt and not repaired yet: "
                     + "\(census.missingCopies). See `dstnode repair status`")
         }

@@ -21,23 +21,25 @@ struct QuorumReport {
         missing = (survey.leader == nil ? members.union(voters) : members).subtracting(responding)
     }
 
-    var problems: [String] {
-        var lines: [String] = []
+    var problems: [StatusProblem] {
+        var lines: [StatusProblem] = []
         if let rollback = survey.unresolvedRollback {
-            lines.append(rollback)
+            lines.append(StatusProblem(.rollback, rollback))
         } else if !survey.isFresh {
-            lines.append(
+            let text =
                 "this gateway has lost contact with the coordinators' leader and refuses requests"
-                    + (survey.isStale ? "; the state of storage nodes and gateways is unknown" : "")
-            )
+                + (survey.isStale ? "; the state of storage nodes and gateways is unknown" : "")
+            lines.append(StatusProblem(.noContact, text))
         }
         if !missing.isEmpty {
-            lines.append(
+            let text =
                 "\(responding.count) of \(responding.count + missing.count) coordinators answer; "
-                    + "missing: \(names(of: missing))")
+                + "missing: \(names(of: missing))"
+            let ids = missing.sorted().map { "\($0)" }.joined(separator: ",")
+            lines.append(StatusProblem(.coordinatorsMissing, text, values: ["ids": ids]))
         }
         guard survey.leader == nil else { return lines + stuckRanges }
-        lines += localFaults
+        lines += localFaults.map { StatusProblem(.nodeReport, $0) }
         // A leader that cannot read its replica replies as a follower does, and says why.
         if survey.replies.contains(where: { $0.systemGroup?.leader == $0.node }),
             !localFaults.isEmpty
@@ -45,12 +47,15 @@ struct QuorumReport {
             return lines
         }
         // An election takes less time than a gateway needs to go stale.
-        return lines + (survey.isStale ? diagnosis : ["the system range has no leader"])
+        if survey.isStale { return lines + diagnosis }
+        return lines + [
+            StatusProblem(.noLeader, "the system range has no leader", subject: "system")
+        ]
     }
 
     /// While the system range has a quorum, another range may have lost its own in a change of
     /// voters.
-    private var stuckRanges: [String] {
+    private var stuckRanges: [StatusProblem] {
         let groups = Dictionary(grouping: survey.replies.flatMap(\.groups), by: \.range)
         let stuck: [RangeID] = groups.filter { _, views in
             let voters = Set(views.flatMap(\.voters).compactMap { NodeID(bytes: $0) })
@@ -58,11 +63,11 @@ struct QuorumReport {
                 && voters.intersection(responding).count * 2 <= voters.count
         }.keys.sorted().map { RangeID(rawValue: $0) }
         guard !stuck.isEmpty else { return [] }
-        return [
+        let text =
             "\(stuck.map { "\($0)" }.joined(separator: ", ")) cannot elect a leader without the "
-                + "missing coordinators: start them; if their disks are gone, stop all "
-                + "coordinators and run `dstnode recover` on \(names(of: newestSurvivor))"
-        ]
+            + "missing coordinators: start them; if their disks are gone, stop all "
+            + "coordinators and run `dstnode recover` on \(names(of: newestSurvivor))"
+        return [StatusProblem(.electionFails, text)]
     }
 
     /// Slow disks and stalls, as the coordinators report them while there is no leader.
@@ -74,53 +79,66 @@ struct QuorumReport {
         }.sorted()
     }
 
-    private var diagnosis: [String] {
-        let start: String = StatusAdvice.next(
+    private var diagnosis: [StatusProblem] {
+        let start = StatusProblem.next(
             "start the missing coordinators on their own disks; if they are running, "
-                + "check the network")
+                + "check the network", kind: .startCoordinators)
         if responding.isEmpty, !survey.superseded.isEmpty {
             return [
-                "these coordinators are refused, because their catalogue is from before the last "
-                    + "restore or recovery: \(names(of: survey.superseded))",
-                StatusAdvice.next(
+                StatusProblem(
+                    .coordinatorsSuperseded,
+                    "these coordinators are refused, because their catalogue is from before the "
+                        + "last restore or recovery: \(names(of: survey.superseded))"),
+                .next(
                     "put the newer data directories back; or, to go on from this catalogue, "
                         + "stop all coordinators and run `dstnode recover` on one of them"),
             ]
         }
         if responding.isEmpty {
-            let restore: String = StatusAdvice.conditional(
+            let restore = StatusProblem.conditional(
                 "all disks are gone but one, run `dstnode recover` on that coordinator; "
                     + "if all are gone, run `dstnode restore` with a backup")
             guard missing.isEmpty else { return [start, restore] }
             guard let problem = survey.contactProblem else {
-                return ["this gateway is still looking for the coordinators: try again"]
+                let text = "this gateway is still looking for the coordinators: try again"
+                return [StatusProblem(.noContact, text)]
             }
-            return ["no coordinator answers: \(problem.brief)", start, restore]
+            return [
+                StatusProblem(.noContact, "no coordinator answers: \(problem.brief)"), start,
+                restore,
+            ]
         }
         let reportedLeaders = survey.replies.compactMap {
             $0.systemGroup.flatMap { NodeID(bytes: $0.leader) }
         }
         if let leader = reportedLeaders.first(where: { !responding.contains($0) }) {
             return [
-                "the system range's leader, \(names(of: [leader])), does not answer this gateway",
-                StatusAdvice.next("check the network between them"),
+                StatusProblem(
+                    .noContact,
+                    "the system range's leader, \(names(of: [leader])), does not answer this gateway"
+                ),
+                .next("check the network between them"),
             ]
         }
         guard responding.intersection(voters).count <= voters.count / 2 else {
             return [
-                "the system range has no leader, although a majority of its voters answers",
+                StatusProblem(
+                    .electionFails,
+                    "the system range has no leader, although a majority of its voters answers"),
                 localFaults.isEmpty
-                    ? StatusAdvice.next(
+                    ? .next(
                         "check the network between the coordinators, and their logs")
-                    : StatusAdvice.next(
+                    : .next(
                         "check the disks of those coordinators; an election needs three syncs"),
             ]
         }
         return [
-            "the quorum is lost: the system range has no leader, and needs "
-                + "\(voters.count / 2 + 1) of its \(voters.count) voters",
+            StatusProblem(
+                .quorumLost,
+                "the quorum is lost: the system range has no leader, and needs "
+                    + "\(voters.count / 2 + 1) of its \(voters.count) voters"),
             start,
-            StatusAdvice.conditional(
+            .conditional(
                 "their disks are gone, stop all coordinators and run `dstnode recover` "
                     + "on \(names(of: newestSurvivor)); if no coordinator's disk is left, run "
                     + "`dstnode restore` with a backup"),

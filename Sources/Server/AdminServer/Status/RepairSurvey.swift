@@ -32,7 +32,7 @@ struct RepairSurvey {
             case .missing, nil: break
             }
         }
-        let advice = "there is none, or it is new or runs an older release"
+        let advice = "there is none, or it is new"
         if moves == nil {
             unknown.append("moves are not counted: no system leader reported (\(advice))")
         }

@@ -70,12 +70,13 @@ struct ReplicationSurvey {
     /// Call it after the census and the ranges are in the report.
     func describe(in report: inout ClusterReport) {
         report.replicationChange = change(report)
+        report.votersNote = votersNote(report)
         let lines = (report.replicationChange?.lines ?? []) + notes(report)
         if !lines.isEmpty { report.notes = (report.notes ?? []) + lines }
         if state.isRaisingReplication, let text = nodeShortage(for: state.targetReplicationFactor) {
-            report.problems.append("raising REPLICATION_FACTOR cannot finish: \(text)")
+            report.add(.redundancy, "raising REPLICATION_FACTOR cannot finish: \(text)")
         }
-        if let erasureProblem { report.problems.append(erasureProblem) }
+        if let erasureProblem { report.add(.redundancy, erasureProblem) }
     }
 
     /// Missing redundancy that the operator chose, so it leaves the cluster healthy.
@@ -96,11 +97,9 @@ struct ReplicationSurvey {
     private var erasureProblem: String? {
         guard case .profile(let profile) = state.pendingErasureSetting else { return nil }
         let fact = "ERASURE_CODING=\(profile) is not in effect, so chunks are stored as copies. "
-        if let refusal = state.topology.refusal(of: profile) {
-            return fact + "\(refusal). `dstnode erasure set` replaces the setting"
+        return state.topology.refusal(of: profile).map {
+            fact + "\($0). `dstnode erasure set` replaces the setting"
         }
-        return state.featureVersion < FeatureVersion.interoperability
-            ? fact + "It needs feature version \(FeatureVersion.interoperability)" : nil
     }
 
     private var autoNote: String? {

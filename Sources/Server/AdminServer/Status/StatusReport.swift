@@ -38,7 +38,7 @@ package enum StatusReport {
             if survey.isStale, quorum.responding.contains(member.id) { node.state = "up" }
             if survey.isStale, quorum.missing.contains(member.id) { node.state = "down" }
             node.clockSkewMilliseconds = skews[member.id]
-            if let problem = wrongClocks[member.id] { node.problems.append(problem) }
+            if let text = wrongClocks[member.id] { node.typedProblems += [.init(.clock, text)] }
             node.isLowOnSpace = state.lowersInlineLimit(member) ? true : nil
             node.machine = member.machine.isEmpty ? nil : member.machine
             node.disk = member.disk.isEmpty ? nil : member.disk
@@ -46,9 +46,10 @@ package enum StatusReport {
         }
         let groups = newestGroups(survey.replies)
         let hold = HoldReport(state.hold)
-        var general = (problems[nil] ?? []).map(\.text) + quorum.problems
-        general += [SpaceReport.problem(of: state), missing(in: groups)].compactMap { $0 }
-        general += WriteBlockers.problems(survey)
+        var general = (problems[nil] ?? []).map { StatusProblem($0, machine: "") } + quorum.problems
+        if let text = SpaceReport.problem(of: state) { general.append(StatusProblem(.space, text)) }
+        if let problem = missing(in: groups) { general.append(problem) }
+        general += WriteBlockers.problems(survey).map { StatusProblem(.redundancy, $0) }
         // The hold's advice does not apply while requests are refused.
         let isServing = !survey.isStale && survey.unresolvedRollback == nil
         general += hold?.explanation.prefix(isServing ? .max : 1) ?? []
@@ -114,14 +115,7 @@ package enum StatusReport {
     ) -> ClusterReport.MayFail? {
         guard let catalogue = catalogue.domains(in: state), let chunks = chunks?.domains(in: state)
         else { return nil }
-        var counts = ClusterReport.MayFail(catalogue: catalogue, chunks: chunks)
-        // Before release 0.4.0, an `all` node that loses its catalogue's disk stops entirely.
-        if state.featureVersion < FeatureVersion.integrity,
-            state.nodes(of: .coordinator).contains(where: { $0.isMember && !$0.machine.isEmpty })
-        {
-            counts.overall.disks = counts.overall.machines
-        }
-        return counts
+        return ClusterReport.MayFail(catalogue: catalogue, chunks: chunks)
     }
 
     private static func node(
@@ -129,6 +123,10 @@ package enum StatusReport {
         _ problems: [ProtoNodeProblem]
     ) -> ClusterReport.Node {
         let liveness = state.liveness[node.id]
+        var problems = problems.map { StatusProblem($0, machine: node.machine) }
+        if let text = SpaceReport.problem(of: node, liveness) {
+            problems.append(StatusProblem(.space, text))
+        }
         return ClusterReport.Node(
             id: "\(node.id)", label: node.name, role: node.role.rawValue,
             address: node.address, zone: node.zone, state: name(of: liveness?.state),
@@ -136,9 +134,7 @@ package enum StatusReport {
             capacityBytes: node.role == .storage ? node.capacityBytes : 0,
             usedBytes: liveness?.usedBytes ?? 0, freeBytes: liveness?.freeBytes ?? 0,
             partitions: partitions,
-            version: node.version,
-            problems: problems.map(\.text)
-                + [SpaceReport.problem(of: node, liveness)].compactMap { $0 })
+            version: node.version, problems: problems)
     }
 
     private static func name(of state: ProtoNodeState?) -> String {
@@ -185,12 +181,15 @@ package enum StatusReport {
 
     /// Copies that a write could not store are repaired within seconds, unless a node is down or
     /// full.
-    private static func missing(in groups: [ProtoGroupStatus]) -> String? {
+    private static func missing(in groups: [ProtoGroupStatus]) -> StatusProblem? {
         let late = groups.filter { $0.missingS > AdminLimits.missingSecondsMax }
         guard let longest = late.map(\.missingS).max() else { return nil }
         let copies = late.reduce(0) { $0 + $1.missingCopies }
-        return "\(copies) copies of chunks are missing, some for \(longest / 60) min: the nodes "
-            + "that should have them are down or full, or no good copy is left"
+        return StatusProblem(
+            .copiesMissing,
+            "\(copies) copies of chunks are missing, some for \(longest / 60) min: the nodes "
+                + "that should have them are down or full, or no good copy is left",
+            values: ["copies": "\(copies)", "seconds": "\(longest)"])
     }
 }
 
@@ -201,6 +200,20 @@ extension StatusReport {
         guard let index = report.nodes.firstIndex(where: { $0.id == node }),
             report.nodes[index].problems.isEmpty
         else { return }
-        report.nodes[index].problems = problems
+        report.nodes[index].typedProblems = problems.map { StatusProblem(.nodeReport, $0) }
+    }
+}
+
+extension StatusProblem {
+    /// - Parameter machine: Of the node that reports it; empty without `DATA_PATHS`.
+    init(_ problem: ProtoNodeProblem, machine: String) {
+        switch problem.kind {
+        case .unspecified:
+            self.init(untyped: problem.text, machine: machine.isEmpty ? nil : machine)
+        case .starting: self.init(.starting, problem.text)
+        case .diskOutOfService where !machine.isEmpty:
+            self = .diskOutOfService(problem.text, machine: machine, path: problem.disk)
+        case .diskOutOfService, .other, .UNRECOGNIZED: self.init(.nodeReport, problem.text)
+        }
     }
 }

@@ -23,9 +23,7 @@ struct UndoSurvey {
     }
 
     func describe(in report: inout ClusterReport) {
-        guard state.featureVersion >= FeatureVersion.undo, totals.count == state.ranges.count else {
-            return
-        }
+        guard !totals.isEmpty, totals.count == state.ranges.count else { return }
         var status = UndoStatus(windowMilliseconds: state.undoWindowMilliseconds)
         status.versions = UInt64(clamping: totals.reduce(0) { $0 + $1.versions })
         status.bytes = UInt64(clamping: totals.reduce(0) { $0 + $1.bytes })

@@ -21,17 +21,11 @@ enum WriteBlockers {
                     + "REPLICATION_FACTOR=\(state.replicationFactor). Start or add nodes, or run "
                     + "`dstnode settings set REPLICATION_FACTOR \(members)`")
         }
-        if state.featureVersion < FeatureVersion.interoperability, let fence = futureFence(survey) {
-            problems.append(
-                fence + ", so chunks are refused: finish the upgrade, see `dstnode upgrade status`")
-        }
         return problems
     }
 
     static func notes(_ survey: ClusterSurvey) -> [String] {
-        guard survey.state.featureVersion >= FeatureVersion.interoperability,
-            let fence = futureFence(survey)
-        else { return [] }
+        guard let fence = futureFence(survey) else { return [] }
         return [
             fence + ". Writes succeed, but until then the sweep and the replica comparison skip "
                 + "new chunks; `dstnode fsck` checks them"

@@ -31,9 +31,10 @@ package struct DeliveryMonitor: Sendable {
             let notes = survey.reviewNotes
             if !notes.isEmpty { report.notes = (report.notes ?? []) + notes }
             report.targets = status.targets.isEmpty ? nil : status.targets
-            report.problems += status.problems
+            report.add(.target, status.problems)
         } catch {
-            report.problems.append(
+            report.add(
+                .target,
                 "the state of the targets is unknown (\(error)): check the coordinators")
         }
     }

@@ -36,7 +36,7 @@ interface Status {
 	name: string
 	replicationFactor: number
 	health: {isHealthy: boolean; problems: StatusProblem[]}
-	summary?: {machines: Machine[]; problems: StatusProblem[]; service?: string}
+	summary: {machines: Machine[]; problems: StatusProblem[]; service?: string}
 	nodes: ClusterNode[]
 	usage?: {objects: number; bytes: number}
 	space?: {usedBytes: number; freeBytes: number; usableBytes: number}

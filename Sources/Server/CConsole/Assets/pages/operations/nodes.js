@@ -62,9 +62,9 @@ export function nodesCard(signal) {
  * @type {(status: Status) => ClusterNode[]}
  */
 function machineRows(status) {
-	const current = status.summary?.machines.flatMap(machine => machine.nodes)
+	const current = status.summary.machines.flatMap(machine => machine.nodes)
 	const replaced = status.nodes.filter(
-		node => node.membership !== 'left' && current?.includes(node.id) === false
+		node => node.membership !== 'left' && !current.includes(node.id)
 	)
 	const rows = machinesOf(status).flatMap(({row, disks}) => [
 		row,

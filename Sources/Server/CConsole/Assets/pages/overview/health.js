@@ -39,22 +39,19 @@ const MACHINE = {
 
 /** @type {(status: Status) => [tone: Tone, title: string, text: string]} */
 function verdict(status) {
-	const {health, isStale, failuresTolerated: spare} = status
+	const {health, summary, isStale, failuresTolerated: spare} = status
 	const verdicts = disksOfSingleMachine(status) ? MACHINE : CLUSTER
 	if (health.isHealthy) return ['ok', ...verdicts.healthy]
 	if (isStale || (spare?.coordinators ?? 0) < 0) return ['danger', ...verdicts.unavailable]
 	if ((spare?.storageNodes ?? 0) < 0) return ['danger', ...verdicts.unreadable]
-	const title = `${plural(problemsOf(status).length, 'problem needs', 'problems need')} attention`
-	return ['warn', title, status.summary?.service ?? '']
+	const title = `${plural(summary.problems.length, 'problem needs', 'problems need')} attention`
+	return ['warn', title, summary.service ?? '']
 }
-
-/** @param {Status} status */
-const problemsOf = ({summary, health}) => (summary ?? health).problems
 
 /** @type {(status: Status) => HTMLElement} */
 export function healthPanel(status) {
 	const [tone, title, text] = verdict(status)
-	const problems = problemsOf(status).map(problem =>
+	const problems = status.summary.problems.map(problem =>
 		h(
 			'li',
 			null,

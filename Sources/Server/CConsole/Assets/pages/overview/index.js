@@ -2,7 +2,6 @@
 
 import {
 	admin,
-	ApiError,
 	card,
 	div,
 	errorState,
@@ -28,12 +27,7 @@ import {trafficCard} from './traffic.js'
 const STATUS_MILLISECONDS = 2000
 
 /** @type {(signal: AbortSignal) => Promise<Status>} */
-async function fetchStatus(signal) {
-	const status = await admin('GET', '/status', {signal, timeout: TIMEOUT_MILLISECONDS})
-	if (status.health) return status
-	const message = 'An older gateway responded, which does not report health.'
-	throw new ApiError(200, 'OldGateway', message, 'Finish the upgrade, or run "dstnode status".')
-}
+const fetchStatus = signal => admin('GET', '/status', {signal, timeout: TIMEOUT_MILLISECONDS})
 
 /** @param {Status} status */
 function notes({migration, targets}) {

@@ -22,19 +22,16 @@ package struct MachineSummary: Codable, Sendable, Equatable {
 
     package var machines: [Machine]
     /// One for each cause: a machine that is down is one problem. Empty if the cluster is healthy.
-    package var problems: [HealthReport.Problem]
+    package var problems: [StatusProblem]
     /// What still works, while a machine or a disk is down.
     package var service: String?
 
-    package init(of report: ClusterReport) {
-        let names: MachineNames = report.machineNames
-        let present: [ClusterReport.Node] = report.nodes.filter { $0.membership != "left" }
-        machines = Dictionary(grouping: present) { names.machine(of: $0.member) }
+    static func machines(of report: ClusterReport) -> [Machine] {
+        let names = report.machineNames
+        let present = report.nodes.filter { $0.membership != "left" }
+        return Dictionary(grouping: present) { names.machine(of: $0.member) }
             .map { Machine(name: $0, of: $1) }
             .sorted { ($0.name.count, $0.name) < ($1.name.count, $1.name) }
-        let diagnosis: Diagnosis = Diagnosis(report, machines: machines)
-        problems = diagnosis.problems
-        service = diagnosis.service
     }
 }
 
