@@ -41,10 +41,8 @@ package struct ErasureProfile: Hashable, Sendable, Comparable, CustomStringConve
     package var description: String { "\(data)+\(parity)" }
 
     /// Whether a chunk is large enough for this profile. No fragment is ever empty.
-    ///
-    /// - Parameter codesSmallChunks: Whether feature version 5 is active.
-    package func applies(toPlainBytes bytes: Int, codesSmallChunks: Bool) -> Bool {
-        if StripeLayout.smallChunkBytes.contains(bytes) { return codesSmallChunks }
+    package func applies(toPlainBytes bytes: Int) -> Bool {
+        if StripeLayout.smallChunkBytes.contains(bytes) { return true }
         return bytes >= Self.codedBytesMin && bytes > (dataCount - 1) * Limits.blockBytes
     }
 

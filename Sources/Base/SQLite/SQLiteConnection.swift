@@ -23,7 +23,7 @@ package final class SQLiteConnection: @unchecked Sendable {
     /// By the address of the SQL literal.
     private var statements: [UnsafePointer<UInt8>: SQLiteStatement] = [:]
     /// A lower bound of the feature version of the file, which only rises.
-    package var knownRules: Int64 = 0
+    package var knownFeatureVersion: Int64 = 0
 
     package init(path: String, mode: Mode, cacheKiB: Int) throws(SQLiteError) {
         var handle: OpaquePointer?

@@ -6,7 +6,8 @@ import Synchronization
 import Wire
 
 /// Keeps a node's ``ClusterState`` up to date. It long-polls the system range's leader for changes
-/// (the *watch*), and notifies observers and waiting tasks.
+/// (the *watch*), and notifies observers and waiting tasks. It accepts no state below
+/// ``FeatureVersion/floor``, and reports that as a lack of contact (``FeatureFloor``).
 package final class ClusterFollower: Sendable {
     package typealias Observer = @Sendable (ClusterState) -> Void
 
@@ -69,9 +70,6 @@ package final class ClusterFollower: Sendable {
     package func range(of bucket: BucketID) -> RangeID? {
         shared.withLock { $0.state.range(of: bucket) }
     }
-
-    /// Likewise without a copy.
-    package var activeFeatureVersion: Int { shared.withLock { $0.state.featureVersion } }
 
     /// Whether the leader has confirmed the state recently. A decision based on a stale state may
     /// be wrong.
@@ -304,6 +302,11 @@ package final class ClusterFollower: Sendable {
                 as: ProtoWatchReply.self)
             switch reply.status {
             case .done:
+                let version =
+                    reply.hasChanges ? Int(reply.changes.featureVersion) : state.featureVersion
+                guard version >= FeatureVersion.floor else {
+                    return .failed(FeatureFloor.problem(in: reply))
+                }
                 if let refusal = mark?.advance(by: reply, at: requestedAt) {
                     return .failed(refusal)
                 }

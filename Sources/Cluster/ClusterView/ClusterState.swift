@@ -68,7 +68,7 @@ package struct ClusterState: PartitionMap, Sendable {
     /// The last applied change of the system range that this state knows of.
     package private(set) var revision: UInt64 = 0
     package private(set) var epoch = Epoch(rawValue: 0)
-    /// The active feature version; 0 while it is unknown, or the leader runs release 0.1.0.
+    /// The active feature version; 0 while it is unknown.
     package private(set) var featureVersion = 0
     /// 0 until the cluster first continues from an older catalogue, as after a restore; raised each
     /// time that it does.

@@ -41,8 +41,6 @@ package final class Heartbeats: Sendable {
         /// Of a storage node: the free space of its file system, whatever its capacity.
         package var fileSystemFreeBytes: UInt64?
         package var sizeMix = SizeMix()
-        /// Set before feature version 4, when the catalogue cannot store the machine and the disk.
-        package var omitsMachine = false
         /// Shown by `dstnode status`, but not as problems.
         package var notes: [String] = []
         package var problems: [String] = []
@@ -165,7 +163,6 @@ package final class Heartbeats: Sendable {
         return .with {
             $0.node = node
             if let bytes = report.capacityBytes { $0.node.capacityBytes = bytes }
-            if report.omitsMachine { ($0.node.machine, $0.node.disk) = ("", "") }
             $0.process = process
             $0.uptimeMs = uptimeMilliseconds
             $0.usedBytes = report.usedBytes

@@ -75,7 +75,10 @@ package final class HighWaterMark: Sendable {
     ///
     /// - Returns: Why the reply must not be used; `nil` if it may.
     func advance(by reply: ProtoWatchReply, at now: MonotonicTime) -> String? {
-        if let refusal = Self.refusal(of: reply, after: value) { return refusal }
+        let seen = value
+        if (reply.mark.incarnation, reply.mark.timeline) < (seen.incarnation, seen.timeline) {
+            return "the leader's catalogue was superseded by a restore or recovery"
+        }
         if reply.hasMark { record(reply.mark, at: now) }
         return nil
     }
@@ -92,19 +95,6 @@ package final class HighWaterMark: Sendable {
             return true
         }
         if isDue, !thread.offer({ self.save(mark) }) { state.withLock { $0.isSaving = false } }
-    }
-
-    private static func refusal(
-        of reply: ProtoWatchReply, after seen: ProtoCatalogueMark
-    ) -> String? {
-        guard reply.hasMark else {
-            guard seen.featureVersion >= FeatureVersion.recovery else { return nil }
-            return "the leader runs release 0.1.0, but this cluster's upgrade was finalized, so "
-                + "its catalogue is an older copy: upgrade dstnode on the coordinators"
-        }
-        guard (reply.mark.incarnation, reply.mark.timeline) < (seen.incarnation, seen.timeline)
-        else { return nil }
-        return "the leader's catalogue was superseded by a restore or recovery"
     }
 
     private static func isSaveDue(_ state: State, after pause: UInt64, at now: MonotonicTime)

@@ -93,11 +93,8 @@ package final class LeaderClient: Sendable {
     /// The fast paths of a `GetObject`: within the process if the leader is thought to run there,
     /// and otherwise in one call with the look-ups of other requests.
     ///
-    /// - Parameter mayBatch: Whether the cluster's feature version has that call.
     /// - Returns: `nil` if the caller must send it as an ordinary query instead.
-    package func lookUp(
-        _ query: ProtoRangeQuery, of range: RangeID, mayBatch: Bool
-    ) async -> ProtoRangeResponse? {
+    package func lookUp(_ query: ProtoRangeQuery, of range: RangeID) async -> ProtoRangeResponse? {
         guard let leader = hints[range], let bytes: [UInt8] = try? query.serializedBytes() else {
             return nil
         }
@@ -106,7 +103,7 @@ package final class LeaderClient: Sendable {
             response = await local.lookUp(
                 bytes, of: range, seenIndex: mark?.index(of: range) ?? 0,
                 timeout: ClusterViewLimits.fastLookupTimeout)
-        } else if mayBatch, ClusterViewLimits.batchesLookups {
+        } else if ClusterViewLimits.batchesLookups {
             response = await lookups.lookUp(bytes, of: range, on: leader)
         }
         return response.flatMap { try? ProtoRangeResponse(serializedBytes: $0) }

@@ -48,7 +48,6 @@ extension ProvisionPlan {
         guard encryption.method != method else { return nil }
         if case .kms(let keyID) = method {
             guard let rules = state.kmsRules else { throw .kmsNotConfigured }
-            requireVersion4("bucket \(bucket.name): SSE-KMS")
             _ = try rules.name(of: keyID)
         }
         encryption.method = method

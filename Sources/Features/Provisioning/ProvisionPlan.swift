@@ -27,15 +27,10 @@ package struct ProvisionPlan {
         self.trigger = trigger
         let users = Set(state.users.keys).union(spec.users.map(\.name) + [UserName.builtIn])
         iam = IAMPlan(spec.entities, state: state, trigger: trigger)
-        let hasIAM = state.featureVersion >= FeatureVersion.interoperability
-        let principals = hasIAM ? iam.directory.principals : nil
+        let principals = iam.directory.principals
         callers = CallerDirectory(users: users.sorted(), principals: principals) { id in
             if id == state.rootAccessKey { return UserName.builtIn }
             return state.keys[id]?.user ?? spec.keys.first { $0.id == id }?.user
-        }
-        // Older coordinators cannot report which of them were deleted.
-        if !spec.users.isEmpty || !spec.keys.isEmpty {
-            requireVersion4("provisioning users and keys")
         }
         for user in spec.users where user.name != UserName.builtIn { plan(user) }
         for user in spec.users { planLimits(of: user) }
@@ -45,14 +40,6 @@ package struct ProvisionPlan {
         if !conflicts.isEmpty { steps = [] }
     }
 
-    mutating func requireVersion4(_ feature: String) {
-        let needed = FeatureVersion.interoperability
-        guard state.featureVersion < needed else { return }
-        conflicts.append(
-            "\(feature) needs feature version \(needed), which is not active yet; finish the "
-                + "upgrade (`dstnode upgrade status`)")
-    }
-
     /// The checks of a policy that depend on the cluster.
     mutating func admit(
         _ document: [UInt8], kind: Policy.Kind, owner: String? = nil, of subject: String
@@ -60,9 +47,6 @@ package struct ProvisionPlan {
         do throws(S3Error) {
             let policy = try Policy(document, kind: kind)
             try policy.checkDenies(against: callers, owner: owner)
-            if let element = policy.version4Element(among: callers) {
-                requireVersion4("\(subject): a policy with \(element)")
-            }
         } catch { conflicts.append("\(subject): policy: \(error.message)") }
     }
 
@@ -95,7 +79,6 @@ package struct ProvisionPlan {
     }
 
     private mutating func planEntities() {
-        requireVersion4("provisioning IAM entities")
         steps += iam.steps
         warnings += iam.warnings
         conflicts += iam.conflicts

@@ -39,7 +39,6 @@ package struct ProvisionState: Sendable {
         package init(user: String) { self.user = user }
     }
 
-    package var featureVersion: Int
     package var blocksPublicAccess = false
     package var rootAccessKey: String?
     /// `nil` on a gateway without Vault.
@@ -59,5 +58,5 @@ package struct ProvisionState: Sendable {
     package var deletedEntities: Set<String> = []
     package var now = WallTime(milliseconds: 0)
 
-    package init(featureVersion: Int) { self.featureVersion = featureVersion }
+    package init() {}
 }

@@ -11,10 +11,6 @@ struct PeerDestination: ReplicationDestination {
 
     let connection: TargetConnection
     let bucket: String
-    /// A peer of release 0.3.0 cannot tell a version that it has deleted from one that it has lost.
-    let remembersDeletions: Bool
-    /// A peer of release 0.3.0 would refuse a version that has one.
-    let hasStorageClasses: Bool
 
     func replicate(_ version: OutgoingVersion) async throws -> String {
         guard let content = version.content else {
@@ -36,7 +32,7 @@ struct PeerDestination: ReplicationDestination {
                 try Self.check(response)
                 return ""
             }
-            if isEdit, !remembersDeletions || version.head.replication.isReplica { return "" }
+            if isEdit, version.head.replication.isReplica { return "" }
         }
         if version.head.partCount > 0 || content.size > Limits.partBytesMax {
             try await upload(version, content)
@@ -168,7 +164,7 @@ struct PeerDestination: ReplicationDestination {
     private func description(of version: OutgoingVersion) -> ProtoReplica {
         var replica = ProtoReplica(version.item)
         let name = version.storageClass ?? version.head.headers.storageClass
-        replica.head.headers.storageClass = hasStorageClasses && !version.item.isMarker ? name : nil
+        replica.head.headers.storageClass = version.item.isMarker ? nil : name
         return replica
     }
 

@@ -15,14 +15,14 @@ package final class ReplicationHandler: ChangeHandler {
     private let objects: ObjectService
     private let log: ChangeLog
     private let shares: TransferShares
-    private let cluster: @Sendable () -> ClusterEpoch
+    private let timeline: @Sendable () -> UInt64
     private let checked = CheckedDestinations()
     private let keys = KeyGuard()
 
     /// Sends no request.
     package init(
         _ target: TargetDefinition, objects: ObjectService, log: ChangeLog,
-        cluster: @escaping @Sendable () -> ClusterEpoch
+        timeline: @escaping @Sendable () -> UInt64
     ) throws(InvalidTarget) {
         let settings = try S3TargetSettings(target)
         concurrencyMax = max(4, settings.streams(upTo: ReplicationLimits.changes))
@@ -30,7 +30,7 @@ package final class ReplicationHandler: ChangeHandler {
         shares = TransferShares(gatewayBytes: objects.memoryUsage.limitBytes, settings)
         self.objects = objects
         self.log = log
-        self.cluster = cluster
+        self.timeline = timeline
     }
 
     package func deliver(
@@ -175,7 +175,7 @@ package final class ReplicationHandler: ChangeHandler {
         try facts.check(source: source.consumer.address.bucketID, source.options)
         try await IdentityCheck(
             source: source, facts: facts, destination: destination(of: source, facts),
-            cluster: cluster()
+            timeline: timeline()
         ).run(on: occasion)
         return facts
     }
@@ -185,10 +185,7 @@ package final class ReplicationHandler: ChangeHandler {
     {
         let bucket = StoreBucket(connection: connection, name: source.consumer.spec.destination)
         switch facts.store {
-        case .dstorage:
-            return PeerDestination(
-                connection: connection, bucket: bucket.name,
-                remembersDeletions: facts.timeline != nil, hasStorageClasses: facts.timeline != nil)
+        case .dstorage: return PeerDestination(connection: connection, bucket: bucket.name)
         case .minIO: return MinIODestination(bucket: bucket, source: source)
         case .other: return PlainDestination(bucket: bucket, source: source)
         }

@@ -17,7 +17,6 @@ package final class AccessStore: Sendable {
     package typealias Wait = @Sendable (@escaping @Sendable (ClusterState) -> Bool) async -> Bool
 
     private struct View {
-        var featureVersion = 0
         var timeline: UInt64 = 0
         var blocksPublicAccess = false
         var defaultOwnership: ObjectOwnership?
@@ -107,7 +106,6 @@ package final class AccessStore: Sendable {
         }
         new.users = cluster.users
         new.accessKeys = cluster.accessKeys
-        new.featureVersion = cluster.featureVersion
         new.timeline = cluster.timeline
         new.blocksPublicAccess = cluster.blocksPublicAccess
         new.defaultOwnership = ObjectOwnership(rawValue: cluster.defaultObjectOwnership)
@@ -120,38 +118,13 @@ package final class AccessStore: Sendable {
 
     // MARK: The cluster
 
-    package var featureVersion: Int { view.withLock { $0.featureVersion } }
     package var timeline: UInt64 { view.withLock { $0.timeline } }
 
-    /// Whether every gateway enforces users and documents.
-    package var isActive: Bool { view.withLock { $0.featureVersion >= FeatureVersion.recovery } }
-
-    /// The cluster's `BLOCK_PUBLIC_ACCESS`. Also true until ``isActive``.
-    package var blocksPublicAccess: Bool {
-        view.withLock { $0.blocksPublicAccess || $0.featureVersion < FeatureVersion.recovery }
-    }
+    /// The cluster's `BLOCK_PUBLIC_ACCESS`.
+    package var blocksPublicAccess: Bool { view.withLock { $0.blocksPublicAccess } }
 
     /// The object ownership of new buckets (`DEFAULT_OBJECT_OWNERSHIP`).
     package var defaultOwnership: ObjectOwnership? { view.withLock { $0.defaultOwnership } }
-
-    /// A new cluster is at feature version 1 for a moment, until its founding coordinators have
-    /// reported theirs. A bucket created then would count as one from before the upgrade.
-    package func waitForFirstVersion() async {
-        guard view.withLock({ $0.featureVersion == 1 }) else { return }
-        _ = await waitUntil { $0.featureVersion != 1 }
-    }
-
-    /// Refuses a feature until its feature version is active.
-    ///
-    /// - Parameter feature: The subject of the message, such as "A bucket policy".
-    package func require(
-        _ feature: String, version needed: Int = FeatureVersion.recovery
-    ) async throws(S3Error) {
-        let version = view.withLock { $0.featureVersion }
-        if version >= needed { return }
-        if version == 1, await waitUntil({ $0.featureVersion >= needed }) { return }
-        throw .needsVersion(needed, for: feature)
-    }
 
     /// Returns once no gateway serves requests from a revision older than this committed one.
     package func waitForGateways(toApply revision: UInt64) async throws {
@@ -176,9 +149,7 @@ package final class AccessStore: Sendable {
     }
 
     package func callers(with keys: AccessKeys) async throws(S3Error) -> CallerDirectory {
-        await waitForFirstVersion()
-        let hasIAM = view.withLock { $0.featureVersion >= FeatureVersion.interoperability }
-        let principals = hasIAM ? try await directory().principals : nil
+        let principals = try await directory().principals
         let accounts = [UserName.builtIn] + view.withLock { $0.users }.keys
         return CallerDirectory(users: accounts, principals: principals) { keys.entry($0)?.user }
     }
@@ -189,18 +160,9 @@ package final class AccessStore: Sendable {
     package func admit(_ policy: Policy, keys: AccessKeys, owner: String? = nil)
         async throws(S3Error)
     {
-        var element = policy.firstVersion4Element
-        if policy.namesCallers {
-            let callers = try await callers(with: keys)
-            try policy.checkDenies(against: callers, owner: owner)
-            element = policy.version4Element(among: callers)
-        }
-        guard let element else { return }
-        await waitForFirstVersion()
-        let needed = FeatureVersion.interoperability
-        guard view.withLock({ $0.featureVersion >= needed }) else {
-            throw .needsVersion(needed, for: "A policy with \(element)")
-        }
+        guard policy.namesCallers else { return }
+        let callers = try await callers(with: keys)
+        try policy.checkDenies(against: callers, owner: owner)
     }
 
     package func user(withEmail email: String) -> String? {
@@ -271,7 +233,6 @@ package final class AccessStore: Sendable {
     package func change(
         _ bucket: BucketAccess, plan: (BucketAccess) async throws -> DocumentChange
     ) async throws {
-        try await require("Changing a bucket's access settings")
         let noSuchBucket = S3Error(.noSuchBucket, details: [("BucketName", bucket.info.name)])
         var bucket = bucket
         var conflict: UInt64?

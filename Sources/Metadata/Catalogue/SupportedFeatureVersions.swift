@@ -13,6 +13,8 @@ import SQLite
 package struct SupportedFeatureVersions: Equatable, Sendable {
     /// The versions that this binary supports.
     package static let current = SupportedFeatureVersions(newest: FeatureVersion.current)
+    /// The oldest release beside which this binary runs, for simulations of an upgrade.
+    package static let floor = SupportedFeatureVersions(newest: FeatureVersion.floor)
     /// A stand-in for the next release, for simulations of mixed versions. It behaves the same, and
     /// also counts the entries applied since its version became active.
     package static let simulatedNext = SupportedFeatureVersions(newest: current.newest + 1)

@@ -368,9 +368,6 @@ package final class Coordinator: Service {
         // For a coordinator, this flag announces its departure.
         report.refusesWrites = isDeparting.load(ordering: .relaxed)
         let consensus = running.withLock { $0 }
-        report.omitsMachine =
-            max(consensus?.featureVersion(of: .system) ?? 0, follower.state.featureVersion)
-            < FeatureVersion.interoperability
         report.isBehind = consensus?.isBehind ?? true
         if consensus?.isLogSlow == true {
             report.notes.append("its disk is slow, so other coordinators lead: check the disk")

@@ -42,8 +42,33 @@ struct CoordinatorJobs: Sendable {
     /// Must be shorter than the gap between ticks that ``NodeController`` treats as a process
     /// pause.
     private static let idleTickPause = Duration.seconds(1)
+    private static let floorPause = Duration.milliseconds(50)
 
+    /// Starts what a cluster needs to reach ``FeatureVersion/floor``, and the other jobs once it is
+    /// there.
     func start(in group: inout ThrowingTaskGroup<Void, any Error>) {
+        // Refreshes the mirror whenever the system range applies entries.
+        let mirrorController = MirrorController(
+            mirror: mirror, nodes: nodeController, changed: changed, leadership: leadership,
+            clocks: dependencies.clocks, logger: dependencies.logger)
+        services.repairStatus.attach(backlog: backlog)
+        leadership.onChange.set { [paced] _ in paced.noteChange() }
+        group.addTask { try await mirrorController.run() }
+        group.addTask { try await tick() }
+        group.addTask { try await services.upgrade.run() }
+        group.addTask { try await services.rollback.run() }
+        group.addTask {
+            while mirror.state.featureVersion < FeatureVersion.floor {
+                try await paced.tick(every: Self.floorPause)
+            }
+            try await withThrowingTaskGroup(of: Void.self) { jobs in
+                startAtFloor(in: &jobs)
+                while try await jobs.next() != nil {}
+            }
+        }
+    }
+
+    private func startAtFloor(in group: inout ThrowingTaskGroup<Void, any Error>) {
         let mover = PartitionMover(
             consensus: consensus, mirror: mirror, nodes: nodeController, blockers: blockers,
             backlog: backlog, pool: dependencies.pool, clocks: paced, logger: dependencies.logger,
@@ -54,15 +79,7 @@ struct CoordinatorJobs: Sendable {
             expectedCount: configuration.policy.expectedCount, clocks: dependencies.clocks,
             paced: paced,
             logger: dependencies.logger)
-        // Refreshes the mirror whenever the system range applies entries.
-        let mirrorController = MirrorController(
-            mirror: mirror, nodes: nodeController, changed: changed, leadership: leadership,
-            clocks: dependencies.clocks, logger: dependencies.logger)
-        services.repairStatus.attach(backlog: backlog)
-        leadership.onChange.set { [paced] _ in paced.noteChange() }
         let housekeeper = makeHousekeeper()
-        group.addTask { try await mirrorController.run() }
-        group.addTask { try await tick() }
         group.addTask { try await mover.run() }
         group.addTask { try await voters.run() }
         group.addTask { try await housekeeper.run() }

@@ -56,7 +56,7 @@ struct CoordinatorServices: Sendable {
             logger: logger)
         rollback = RollbackDetector(
             me: context.me, consensus: consensus, history: consensus, mirror: mirror,
-            upgrade: upgrade, pool: context.pool, clocks: clocks, logger: logger)
+            nodes: nodeController, pool: context.pool, clocks: clocks, logger: logger)
         backups = BackupService(context, nodes: nodeController)
         let interval = configuration.settings.milliseconds(.data.fsckInterval)
         census = CensusService(context, intervalMilliseconds: interval)
@@ -103,11 +103,9 @@ struct CoordinatorServices: Sendable {
         UnreferencedService(context).addRoutes(to: &routes)
     }
 
-    /// Starts the services' background loops.
+    /// Starts the services' background loops, except those that also run below the floor.
     func start(in group: inout ThrowingTaskGroup<Void, any Error>) {
         group.addTask { try await heartbeats.run() }
-        group.addTask { try await upgrade.run() }
-        group.addTask { try await rollback.run() }
         group.addTask { try await backups.run() }
         group.addTask { try await census.run() }
         group.addTask { try await ReplicationController(context: context).run() }

@@ -98,9 +98,7 @@ struct StatusService: Sendable {
         }
         group.objectCount = usage.objectCount
         group.objectBytes = usage.objectBytes
-        if consensus.featureVersion(of: range) >= FeatureVersion.undo {
-            group.history = try await read(.with { $0.getHistoryTotals = .init() }).historyTotals
-        }
+        group.history = try await read(.with { $0.getHistoryTotals = .init() }).historyTotals
         // Writes cannot reference chunks created before the sweep fence, a cut-off time. Report how
         // far it is ahead of this node's clock.
         group.fenceAheadS = UInt32(

@@ -51,8 +51,7 @@ package final class BodyReader {
         position = cursor.position
         self.blocksMax = blocksMax
         if let bytes = reading.readAheadBytes,
-            cursor.end - cursor.position > blocksMax * Limits.blockBytes,
-            reading.cluster.snapshot.readsAhead
+            cursor.end - cursor.position > blocksMax * Limits.blockBytes
         {
             readAhead = ReadAhead(cursor, bytesMax: bytes)
         }

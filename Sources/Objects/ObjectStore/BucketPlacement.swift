@@ -74,7 +74,7 @@ package struct BucketPlacement: Sendable {
 package protocol CatalogueLoadClient: ClusterStateClient {
     /// The current limit on the encrypted size of a body that is stored in the catalogue.
     var inlineBytesMax: Int { get }
-    /// The first bucket id of each range; empty if the ranges cannot report their usage.
+    /// The first bucket id of each range; empty until they are known.
     var rangeStarts: [BucketID] { get }
     /// All buckets in the cached cluster view.
     var buckets: Dictionary<String, ProtoBucket>.Values { get }

@@ -82,34 +82,12 @@ extension ObjectService {
         } catch {
             throw ObjectStoreError(error)
         }
-        // Coordinators before release 0.4.0 do not send the key.
         if case .getObject(let wanted) = kind, case .object(let found) = response.kind,
             !found.key.isEmpty, found.key != wanted.key
         {
             throw .damaged("the catalogue returned the row of another key")
         }
         return response
-    }
-
-    /// Sends a query that release 0.1.0 does not support. It is sent even if this gateway's view of
-    /// the cluster shows an old feature version, because that view may lag behind another gateway
-    /// that has already enabled versioning.
-    ///
-    /// - Returns: `nil` if the range does not support the query yet. No bucket is versioned then.
-    package func queryIfSupported(
-        _ kind: ProtoRangeQuery.OneOf_Kind, bucket: BucketID
-    ) async throws(ObjectStoreError) -> ProtoRangeResponse? {
-        let mayBeUnknown = !cluster.snapshot.hasVersions
-        let response = try await query(kind, bucket: bucket)
-        if response.failure == .invalidCommand, mayBeUnknown { return nil }
-        if let error = ObjectStoreError(response.failure, detail: response.detail) { throw error }
-        return response
-    }
-
-    /// Throws unless the cluster supports object versions, object lock and tags (feature version
-    /// 3).
-    func requireVersions() throws(ObjectStoreError) {
-        guard cluster.snapshot.hasVersions else { throw .upgradeNotFinished }
     }
 
     /// Proposes a command to the system range. A rejection is not thrown: the caller checks

@@ -11,15 +11,13 @@ enum ChunkLayout: Hashable, Sendable {
     case exactly(ErasureProfile?)
 
     /// - Returns: `nil` for copies, which is also how the smallest chunks are stored.
-    func stripes(encryptedBytes: Int, in snapshot: ClusterSnapshot) -> StripeLayout? {
+    func stripes(encryptedBytes: Int) -> StripeLayout? {
         switch self {
         case .preferring(let profile), .exactly(let profile):
             let blocks =
                 (encryptedBytes + Limits.encryptedBlockBytes - 1) / Limits.encryptedBlockBytes
             guard let profile,
-                profile.applies(
-                    toPlainBytes: encryptedBytes - blocks * Limits.gcmTagBytes,
-                    codesSmallChunks: snapshot.codesSmallChunks)
+                profile.applies(toPlainBytes: encryptedBytes - blocks * Limits.gcmTagBytes)
             else { return nil }
             return StripeLayout(profile, chunkBytes: encryptedBytes)
         }
@@ -30,19 +28,17 @@ enum ChunkLayout: Hashable, Sendable {
 /// erasure-coded fragment, followed by its CRC-32C. Does no I/O.
 struct ChunkEncoding {
     private var encoder: StripeEncoder?
-    /// One for each distinct stream. Empty, so that none is sent, while storage nodes of release
-    /// 0.1.0 may be running, which do not expect one.
+    /// One for each distinct stream.
     private var checksums: [CRC32C]
     /// Encoded blocks by slot (a fragment's position), held back and sent in batches so that each
     /// node is woken less often.
     private var batch: [[ByteBuffer]]
     private var batchBytes = 0
 
-    init(_ stripes: StripeLayout?, isChecksummed: Bool) {
+    init(_ stripes: StripeLayout?) {
         encoder = stripes.map(StripeEncoder.init)
         batch = stripes?.slots.map { _ in [] } ?? []
-        checksums = Array(
-            repeating: CRC32C(), count: isChecksummed ? stripes?.profile.width ?? 1 : 0)
+        checksums = Array(repeating: CRC32C(), count: stripes?.profile.width ?? 1)
     }
 
     /// - Returns: The next bytes for each slot, or a single list for all nodes. With `end`, no list
@@ -62,9 +58,6 @@ struct ChunkEncoding {
             batch = isDue ? streams.map { _ in [] } : streams
             guard isDue else { return [[]] }
             batchBytes = 0
-        }
-        for index in streams.indices where end && streams[index].isEmpty {
-            streams[index] = [ByteBuffer()]
         }
         return streams
     }

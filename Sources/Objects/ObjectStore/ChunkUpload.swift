@@ -129,14 +129,13 @@ struct ChunkUpload {
             ChunkWriteRequest(
                 chunk: chunk, encryptedBytes: stripes?.fragmentBytes(of: slot) ?? encryptedBytes,
                 owner: owner, epoch: snapshot.epoch, deadline: deadline,
-                isChecksummed: snapshot.acceptsChecksums,
                 fragment: stripes.map { FragmentInfo(slot: slot, chunkBytes: $0.chunkBytes) })
         }
         return Attempt(
             fanOut: fanOut, nodes: choice.replicas,
-            encoding: ChunkEncoding(stripes, isChecksummed: snapshot.acceptsChecksums),
+            encoding: ChunkEncoding(stripes),
             isFallback: stripes == nil
-                && layout.stripes(encryptedBytes: encryptedBytes, in: snapshot) != nil)
+                && layout.stripes(encryptedBytes: encryptedBytes) != nil)
     }
 
     /// - Parameters:
@@ -147,7 +146,7 @@ struct ChunkUpload {
         _ layout: ChunkLayout, encryptedBytes: Int, _ snapshot: ClusterSnapshot,
         avoiding: Set<NodeID>, slow: Set<NodeID>, random: inout Randomness
     ) throws(ObjectStoreError) -> (PartitionChoice, StripeLayout?) {
-        let stripes = layout.stripes(encryptedBytes: encryptedBytes, in: snapshot)
+        let stripes = layout.stripes(encryptedBytes: encryptedBytes)
         if !slow.isSubset(of: avoiding) {
             let all = avoiding.union(slow)
             let choice =

@@ -93,23 +93,6 @@ package struct ClusterSnapshot: PartitionMap, Sendable {
     /// The catalogue, including the map, was restored from an older state. Partitions may have
     /// moved after that state, so their chunks can be on nodes that the map does not list.
     package var wasRestored = false
-    /// Whether a write may send a CRC-32C after the chunk's bytes, for the storage node to verify.
-    /// All nodes expect that option since feature version 3.
-    package var acceptsChecksums = false
-    /// Whether the ranges support quotas: since feature version 3.
-    package var hasQuotas = false
-    /// Whether the ranges support versions, object lock and tags: since feature version 3. The
-    /// snapshot can lag, so another gateway may already use them while this is `false`.
-    package var hasVersions = false
-    /// Whether objects can have a storage class: since feature version 5.
-    package var hasStorageClasses = false
-    /// Whether chunks of ``StripeLayout/smallChunkBytes`` are erasure-coded: since feature version
-    /// 5.
-    package var codesSmallChunks = false
-    /// Whether storage nodes know the hint to read ahead: since feature version 6.
-    package var readsAhead = false
-    /// Whether heads record that their digests were computed here: since feature version 6.
-    package var marksHashedHeads = false
     /// The undo history has chunks to give up, so full storage nodes will soon have space again.
     package var canEvictChunks = false
     /// By name, without the built-in user.
@@ -183,17 +166,14 @@ package struct ChunkWriteRequest: Sendable {
     package let epoch: Epoch
     /// Covers the whole write, including the time that a slow client takes to send the bytes.
     package let deadline: MonotonicTime
-    /// The chunk's CRC-32C follows its bytes on the stream.
-    package let isChecksummed: Bool
     /// Set for an erasure-coded chunk. The length and the checksum are then the fragment's.
     package let fragment: FragmentInfo?
 
     package init(
         chunk: ChunkID, encryptedBytes: Int, owner: [UInt8], epoch: Epoch, deadline: MonotonicTime,
-        isChecksummed: Bool = false, fragment: FragmentInfo? = nil
+        fragment: FragmentInfo? = nil
     ) {
         self.fragment = fragment
-        self.isChecksummed = isChecksummed
         self.chunk = chunk
         self.encryptedBytes = encryptedBytes
         self.owner = owner

@@ -25,10 +25,6 @@ struct FoundVersion: Sendable {
                 isNamed: query.hasVersion)
         }
         let found = response.object
-        // A leader of release 0.1.0 ignores the version id and returns the key's only version.
-        if query.hasVersion, response.failure == .none, found.head.version != query.version {
-            throw .noSuchVersion
-        }
         if let error = ObjectStoreError(response.failure, detail: response.detail) { throw error }
         var info = ObjectInfo(found.head)
         if response.versioning != .never {

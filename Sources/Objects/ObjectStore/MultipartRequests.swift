@@ -38,7 +38,7 @@ package struct CreateUploadRequest: Sendable {
     package var tags: [ProtoTag] = []
     package var protection = ObjectProtection()
     package var customerKey: CustomerKey?
-    /// SSE-KMS of the new object, in place of ``customerKey``. Since feature version 4.
+    /// SSE-KMS of the new object, in place of ``customerKey``.
     package var kms: KMSOptions?
     package var kmsKeys: (any KMSKeySource)?
     package init(_ address: ObjectAddress, owner: String) {

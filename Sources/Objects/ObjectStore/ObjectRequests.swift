@@ -15,9 +15,8 @@ package struct PutRequest: Sendable {
     /// reserved.
     package var lengthMax: Int?
     package var attributes = ObjectAttributes()
-    /// The owner and grants; `nil` if only the bucket's owner has access. Since feature version 3.
+    /// The owner and grants; `nil` if only the bucket's owner has access.
     package var access: ProtoObjectAccess?
-    /// Since feature version 3, like ``protection``.
     package var tags: [ProtoTag] = []
     package var protection = ObjectProtection()
     package var conditions = WriteConditions()
@@ -28,9 +27,9 @@ package struct PutRequest: Sendable {
     package var checksum: ObjectChecksum.Algorithm?
     /// From an `x-amz-checksum-…` header.
     package var declaredChecksum: ObjectChecksum?
-    /// SSE-C. Since feature version 3.
+    /// SSE-C.
     package var customerKey: CustomerKey?
-    /// SSE-KMS of the new object, in place of ``customerKey``. Since feature version 4.
+    /// SSE-KMS of the new object, in place of ``customerKey``.
     package var kms: KMSOptions?
     package var kmsKeys: (any KMSKeySource)?
 
@@ -126,7 +125,7 @@ package struct CopyRequest: Sendable {
     /// The SSE-C key for the copy; never taken from the source.
     package var customerKey: CustomerKey?
     package var sourceKey: CustomerKey?
-    /// SSE-KMS of the new object, in place of ``customerKey``. Since feature version 4.
+    /// SSE-KMS of the new object, in place of ``customerKey``.
     package var kms: KMSOptions?
     package var kmsKeys: (any KMSKeySource)?
     package init(from source: ObjectAddress, to destination: ObjectAddress) {

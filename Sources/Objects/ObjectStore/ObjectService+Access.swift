@@ -104,7 +104,6 @@ extension ObjectService {
         _ address: ObjectAddress, _ change: ProtoUpdateVersion, _ checksTags: Bool,
         _ authorize: ObjectAuthorizer?
     ) async throws(ObjectStoreError) -> ObjectInfo {
-        try requireVersions()
         let needsLock = if case .tags = change.change { false } else { true }
         return try await withBucket(address.reference) { bucket throws(ObjectStoreError) in
             var command = change

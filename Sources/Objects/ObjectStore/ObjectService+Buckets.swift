@@ -21,10 +21,7 @@ extension ObjectService {
         _ name: String, owner: String, documents: [ProtoDocument] = [],
         withObjectLock: Bool = false
     ) async throws(ObjectStoreError) -> BucketInfo {
-        if withObjectLock {
-            try requireVersions()
-            try await checkNameIsFree(name, owner: owner)
-        }
+        if withObjectLock { try await checkNameIsFree(name, owner: owner) }
         var command = ProtoCreateBucket()
         command.name = name
         let id = await newBucketID()

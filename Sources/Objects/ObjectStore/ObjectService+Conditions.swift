@@ -16,10 +16,7 @@ extension ObjectService {
             if let info = try await current(kind.key, in: bucket) {
                 try conditions.check(info)
                 pinned.ifMatch = info.etag
-                if conditions.modified != nil {
-                    try requireVersions()
-                    pinned.expected = info.expected
-                }
+                if conditions.modified != nil { pinned.expected = info.expected }
             } else {
                 guard conditions.ifMatch == nil else { throw .noSuchKey }
                 pinned.ifNoneMatchAny = true

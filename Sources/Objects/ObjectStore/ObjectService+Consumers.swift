@@ -20,8 +20,6 @@ extension ObjectService {
         _ = try await commit(.setConsumers(command), bucket: bucket)
     }
 
-    /// Needs feature version 4.
-    ///
     /// - Returns: `nil` if the bucket has no such configuration.
     package func consumerDocument(
         _ kind: ProtoConsumerKind, of bucket: BucketID

@@ -48,7 +48,6 @@ extension ObjectService {
     /// only the head (the metadata record) is replaced, unless the copy needs a new version,
     /// another checksum or other encryption.
     package func copy(_ request: CopyRequest) async throws -> ObjectInfo {
-        if request.tags?.isEmpty == false || request.protection.needsLock { try requireVersions() }
         guard try await isSelfCopy(request) else {
             return try await rewrite(request, replacesSource: false)
         }
@@ -107,7 +106,7 @@ extension ObjectService {
         if replacesSource {
             try request.conditions.check(info)
             put.conditions = WriteConditions(ifMatch: info.etag)
-            if cluster.snapshot.hasVersions { put.conditions.expected = info.expected }
+            put.conditions.expected = info.expected
         } else if !bucket.readsThrough {
             try await checkDestination(of: request)
         }
@@ -201,10 +200,8 @@ extension ObjectService {
         command.headers = attributes.headers
         command.userMetadata = attributes.userMetadata
         if let access = request.access { command.access = access }
-        if cluster.snapshot.hasVersions {
-            command.expected = info.expected
-            if let tags = request.tags { command.tags.tags = tags }
-        }
+        command.expected = info.expected
+        if let tags = request.tags { command.tags.tags = tags }
         do {
             _ = try await commit(.replaceHead(command), bucket: bucket.id)
         } catch .preconditionFailed, .noSuchKey {

@@ -3,9 +3,8 @@ import Messages
 
 package typealias DeleteOutcome = Result<DeleteResult, ObjectStoreError>
 
-// DeleteObject and DeleteObjects. A request takes one of three paths: `deleteVisible` while the
-// bucket is being migrated from another store, `deleteUnversioned` before the cluster supports
-// object versions (feature version 3), or else a DeleteVersions command.
+// DeleteObject and DeleteObjects. A request is a DeleteVersions command, or goes to `deleteVisible`
+// while the bucket is being migrated from another store.
 extension ObjectService {
     /// DeleteObject. Succeeds whether or not the key exists, unless `If-Match` requires it.
     ///
@@ -21,9 +20,6 @@ extension ObjectService {
         return try await withBucket(address.reference) { bucket throws(ObjectStoreError) in
             if let outcomes = try await deleteVisible([entry], in: bucket, owner: owner) {
                 return try outcomes[0].get()
-            }
-            guard try await usesVersions(for: [entry], in: bucket) else {
-                return try await deleteUnversioned(entry, in: bucket)
             }
             guard !entry.hasIfNoneMatch else {
                 return try await deleteAfterLookup(entry, in: bucket, owner: owner)
@@ -51,9 +47,6 @@ extension ObjectService {
             if let outcomes = try await deleteVisible(entries, in: bucket, owner: owner) {
                 return outcomes
             }
-            guard try await usesVersions(for: entries, in: bucket) else {
-                return try await deleteUnversioned(entries, in: bucket)
-            }
             var outcomes: [DeleteOutcome] = []
             while outcomes.count < entries.count {
                 let rest = Array(entries[outcomes.count...])
@@ -77,17 +70,6 @@ extension ObjectService {
         for outcome in try await delete(keys.map { DeleteEntry(key: $0) }, in: bucket) {
             _ = try outcome.get()
         }
-    }
-
-    /// Whether to send the DeleteVersions command. This gateway's cluster view may lag behind
-    /// another gateway that has enabled versioning. The older command would then add a delete
-    /// marker instead of removing the requested version, so in that case the range is queried.
-    private func usesVersions(
-        for entries: [DeleteEntry], in bucket: BucketInfo
-    ) async throws(ObjectStoreError) -> Bool {
-        if cluster.snapshot.hasVersions { return true }
-        guard entries.contains(where: { $0.version != nil }) else { return false }
-        return try await settings(of: bucket).versioning != .unversioned
     }
 
     /// Returns the longest prefix of `entries` that fits into one command.

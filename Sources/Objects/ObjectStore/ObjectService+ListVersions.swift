@@ -19,8 +19,7 @@ extension ObjectService {
                 query.afterVersion = marker.data
             }
             query.limit = UInt32(limit)
-            guard let list = try await visibleVersions(query, in: bucket)
-            else { return try await listNullVersions(request, in: bucket) }
+            let list = try await visibleVersions(query, in: bucket)
             var versions: [ListedVersion] = []
             for version in list.versions { versions.append(try ListedVersion(version)) }
             // As in S3, a page with a limit of 0 is never truncated.
@@ -31,25 +30,6 @@ extension ObjectService {
                 nextVersionMarker: isTruncated && list.hasNextVersion
                     ? try VersionID(stored: list.nextVersion) : nil)
         }
-    }
-
-    /// The fallback before the cluster supports versions (feature version 3): lists each object as
-    /// the only version of its key, with the id `null`.
-    private func listNullVersions(
-        _ request: ListVersionsRequest, in bucket: BucketInfo
-    ) async throws(ObjectStoreError) -> VersionPage {
-        var objects = ListRequest(bucket: bucket)
-        objects.prefix = request.prefix
-        objects.delimiter = request.delimiter
-        objects.start = .after(request.keyMarker)
-        objects.limit = request.limit
-        let page = try await list(objects)
-        let endsWithVersion = page.isTruncated && page.objects.last?.key.bytes == page.nextMarker
-        return VersionPage(
-            versions: page.objects.map {
-                ListedVersion(object: $0, version: .null, isLatest: true, isDeleteMarker: false)
-            }, commonPrefixes: page.commonPrefixes, isTruncated: page.isTruncated,
-            nextKeyMarker: page.nextMarker, nextVersionMarker: endsWithVersion ? .null : nil)
     }
 }
 

@@ -20,7 +20,6 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> CreateUploadResult {
         let type = try Self.checksumType(request)
         try request.attributes.checkWebsiteRedirect()
-        if !request.tags.isEmpty || request.protection.needsLock { try requireVersions() }
         let id = nextUploadID()
         let initiated = clocks.wall
         let head = encryption.encrypt(ProtoObjectHead())

@@ -23,7 +23,6 @@ extension ObjectService {
             throw ObjectStoreError.entityTooLarge(bytesMax: Limits.partBytesMax)
         }
         try request.attributes.checkWebsiteRedirect()
-        if !request.tags.isEmpty || request.protection.needsLock { try requireVersions() }
         let encryption = try await RequestKeys(customer: request.customerKey, kms: request.kmsKeys)
             .newEncryption(request.kms, at: request.address, random: random)
         let bucket = try await resolve(request.address.reference)
@@ -52,7 +51,7 @@ extension ObjectService {
         command.bucket = bucket.id.rawValue
         command.key = request.address.key.data
         command.head = encryption.encrypt(head(stored, request.attributes))
-        command.head.isHashed = cluster.snapshot.marksHashedHeads
+        command.head.isHashed = true
         if let access = request.access { command.head.access = access }
         protect(&command.head, by: request.protection)
         if !request.tags.isEmpty { command.tags.tags = request.tags }

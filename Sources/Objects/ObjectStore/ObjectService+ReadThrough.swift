@@ -21,16 +21,13 @@ extension ObjectService {
         return merged
     }
 
-    /// - Returns: `nil` while the cluster's feature version (what all its nodes support) is below
-    ///   3, which has no query for versions. The caller then lists the objects, each as the only
-    ///   version of its key.
     func visibleVersions(
         _ query: ProtoListVersions, in bucket: BucketInfo
-    ) async throws(ObjectStoreError) -> ProtoVersionList? {
+    ) async throws(ObjectStoreError) -> ProtoVersionList {
         // Wider than `readsThrough`, which covers only an active migration: after one has ended,
         // the bucket may still have the source's version ids, and the query may resume from one.
         guard bucket.migration != .none else {
-            return try await queryIfSupported(.listVersions(query), bucket: bucket.id)?.versions
+            return try await checkedQuery(.listVersions(query), bucket: bucket.id).versions
         }
         return try await requireReadThrough().listVersions(query, in: bucket, of: self)
     }

@@ -9,8 +9,8 @@ extension ObjectService {
     ) async throws(ObjectStoreError) -> BucketSettings {
         try await withBucket(bucket.bucketReference) { bucket throws(ObjectStoreError) in
             let query = ProtoGetBucketSettings.with { $0.bucket = bucket.id.rawValue }
-            let response = try await queryIfSupported(.getBucketSettings(query), bucket: bucket.id)
-            let stored = response?.settings ?? ProtoBucketSettings()
+            let stored = try await checkedQuery(.getBucketSettings(query), bucket: bucket.id)
+                .settings
             var settings = BucketSettings(isLockEnabled: stored.isLockEnabled)
             if stored.hasDefaultRetention { settings.defaultRetention = stored.defaultRetention }
             switch stored.versioning {
@@ -28,7 +28,6 @@ extension ObjectService {
     package func setVersioning(
         enabled: Bool, of bucket: some BucketReferring
     ) async throws(ObjectStoreError) {
-        try requireVersions()
         try await withBucket(bucket.bucketReference) { bucket throws(ObjectStoreError) in
             var command = ProtoSetVersioning()
             command.bucket = bucket.id.rawValue
@@ -51,7 +50,6 @@ extension ObjectService {
     package func enableObjectLock(
         defaultRetention: ProtoDefaultRetention?, of bucket: some BucketReferring
     ) async throws(ObjectStoreError) {
-        try requireVersions()
         try await withBucket(bucket.bucketReference) { bucket throws(ObjectStoreError) in
             var command = ProtoSetObjectLock()
             command.bucket = bucket.id.rawValue
@@ -79,9 +77,6 @@ extension ObjectService {
     /// Sets the requested retention and legal hold in a new version's head (its metadata record).
     func protect(_ head: inout ProtoObjectHead, by protection: ObjectProtection) {
         if let retention = protection.retention { head.retention = retention }
-        // Release 0.1.0 accepts a request with the legal hold off, but does not store that.
-        if let isOn = protection.legalHold, cluster.snapshot.hasVersions {
-            head.legalHold = isOn ? .on : .off
-        }
+        if let isOn = protection.legalHold { head.legalHold = isOn ? .on : .off }
     }
 }

@@ -2,8 +2,7 @@ import Core
 import Foundation
 import Messages
 
-// Reads bucket usage, and sets and checks bucket quotas (since feature version 3). Both are stored
-// in the bucket's range.
+// Reads bucket usage, and sets and checks bucket quotas. Both are stored in the bucket's range.
 extension ObjectService {
     /// - Returns: In the order of `buckets`.
     package func usage(
@@ -73,9 +72,7 @@ extension ObjectService {
         forBytes length: Int?, _ key: ObjectKey, part: (upload: UploadID, number: Int)? = nil,
         in bucket: BucketInfo
     ) async throws(ObjectStoreError) {
-        guard let length, length >= ObjectStoreLimits.earlyQuotaBytesMin,
-            cluster.snapshot.hasQuotas
-        else { return }
+        guard let length, length >= ObjectStoreLimits.earlyQuotaBytesMin else { return }
         var query = ProtoCheckQuota()
         query.bucket = bucket.id.rawValue
         query.key = key.data

@@ -26,9 +26,6 @@ package enum ObjectStoreError: Error, Hashable, Sendable {
     case invalidBucketState(String)
     /// 409 InvalidBucketState: an import has a version that the bucket cannot hold yet.
     case neverVersioned
-    /// 400 InvalidRequest: the request needs feature version 3, which is active only once all nodes
-    /// have been upgraded.
-    case upgradeNotFinished
     /// 404 NoSuchUpload.
     case noSuchUpload
     /// 403 AccessDenied: an ``ObjectAuthorizer`` refused, or the user has just been deleted.

@@ -69,8 +69,6 @@ package enum ObjectStoreLimits {
     static let usageQueriesMax = 16
     /// The size of one delete command's targets, so that the command fits a log entry of 1 MiB.
     static let deleteTargetsBytesMax = (1 << 20) - (4 << 10)
-    /// The most concurrent conditional deletes of one request, before feature version 3.
-    static let deletesInFlightMax = 128
     /// The parts that the completion of an upload reads in one query.
     static var partsPerPage: Int { ProcessOverrides.limit(pageEntriesMax, tight: 2) }
     /// The parts that a reader looks up in one query.

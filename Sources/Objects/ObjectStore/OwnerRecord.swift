@@ -34,8 +34,6 @@ import S3
 /// |        |   1+n | KMS data key | the same; Vault's ciphertext               |
 /// |        |  1024 | object key   | to the end                                 |
 ///
-/// Release 0.1.0 stores and copies a record of any version, and never decrypts one.
-///
 /// The record is encrypted under HKDF-SHA256 of the key-encryption key, for ``keyPurpose``.
 package struct OwnerRecord: Hashable, Sendable {
     package static let keyPurpose = "dstorage owner record v1"

@@ -33,12 +33,9 @@ package protocol ReadThrough: AnyObject, Sendable {
 
     /// Returns one page of the source's versions merged with the local ones. Also called after a
     /// migration, to translate listing markers that clients received during it.
-    ///
-    /// - Returns: `nil` if the range cannot list versions yet (before feature version 3). The
-    ///   caller then lists the objects, each as the only version of its key.
     func listVersions(
         _ query: ProtoListVersions, in bucket: BucketInfo, of service: ObjectService
-    ) async throws(ObjectStoreError) -> ProtoVersionList?
+    ) async throws(ObjectStoreError) -> ProtoVersionList
 
     /// Deletes objects or versions, including those that are only at the source.
     ///

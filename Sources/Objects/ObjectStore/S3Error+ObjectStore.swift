@@ -23,7 +23,6 @@ extension S3Error {
             self.init(.invalidRequest, "Bucket is missing Object Lock Configuration")
         case .invalidBucketState(let text): self.init(.invalidBucketState, text)
         case .neverVersioned: self.init(.invalidBucketState, CatalogueDetail.neverVersioned)
-        case .upgradeNotFinished: self = .needsVersion(FeatureVersion.recovery, for: "This request")
         case .noSuchUpload: self.init(.noSuchUpload)
         case .accessDenied: self.init(.accessDenied)
         case .quotaExceeded(let text), .accountQuotaExceeded(let text):
@@ -64,13 +63,6 @@ extension S3Error {
             }
         case .uncertain, .damaged: self.init(.internalError)
         }
-    }
-
-    package static func needsVersion(_ version: Int, for feature: String) -> S3Error {
-        S3Error(
-            .invalidRequest,
-            "\(feature) needs feature version \(version), which is not active yet: finish the "
-                + "upgrade. See `dstnode upgrade status`.")
     }
 }
 

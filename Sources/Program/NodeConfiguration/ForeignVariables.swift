@@ -20,7 +20,7 @@ enum ForeignVariables {
         "DST_AWS_S3_ENDPOINT", "DST_GCP_STORAGE_ENDPOINT", "DST_AZURE_BLOB_ENDPOINT",
         "DST_AWS_STS_ENDPOINT",
         "DST_TEST_COMPOSE", "DST_TEST_DIR", "DST_TEST_IMAGE", "DST_TEST_LOGS", "DST_TEST_LOG_LEVEL",
-        "DST_CONSOLE_ASSETS", ErasureProfile.testVariable,
+        "DST_CONSOLE_ASSETS", ErasureProfile.testVariable, FeatureVersion.testVariable,
     ]
 
     #if DST_MUTATIONS

@@ -2,15 +2,13 @@ package struct KeyRoutes: Sendable {
     package let list = AdminRoute<NoBody, AccessKeyList>(
         "GET /keys", .listIdentities, "List access keys")
     package let create = AdminRoute<NewAccessKey, CreatedAccessKey>(
-        "POST /keys", .administer, "Create an unrestricted key of the built-in account",
-        lenient: #"The body must be {"label": TEXT}."#)
+        "POST /keys", .administer, "Create an unrestricted key of the built-in account")
     package let enable = AdminRoute<NoBody, NoBody>(
         "POST /keys/{id}/enable", .administer, "Enable a key")
     package let disable = AdminRoute<NoBody, NoBody>(
         "POST /keys/{id}/disable", .disableAccess, "Disable a key")
     package let setExpiry = AdminRoute<AccessKeyExpiry, NoBody>(
-        "PUT /keys/{id}/expiry", .administer, "Set a key's expiry, counted from now",
-        lenient: #"The body must be {"expiresSeconds": NUMBER}."#)
+        "PUT /keys/{id}/expiry", .administer, "Set a key's expiry, counted from now")
     package let clearExpiry = AdminRoute<NoBody, NoBody>(
         "DELETE /keys/{id}/expiry", .administer, "Remove a key's expiry")
     package let delete = AdminRoute<NoBody, NoBody>(
@@ -28,14 +26,13 @@ package struct AccessKeyReport: Codable, Sendable, Equatable {
     package var createdMilliseconds: Int64
     /// `nil`: never.
     package var expiresMilliseconds: Int64?
-    /// By the gateway's clock. `nil` from release 0.1.0.
-    package var isExpired: Bool?
+    /// By the gateway's clock.
+    package var isExpired = false
     /// The last request that it authenticated, to about a minute; `nil` if none is recorded.
     package var lastUsedMilliseconds: Int64?
-    /// These three are `nil` from release 0.1.0.
-    package var user: String?
-    package var isUserDisabled: Bool?
-    package var hasPolicy: Bool?
+    package var user = ""
+    package var isUserDisabled = false
+    package var hasPolicy = false
     /// The name of its IAM user; `nil` for an account key.
     package var iamUser: String?
 

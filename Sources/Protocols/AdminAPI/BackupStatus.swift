@@ -1,32 +1,28 @@
 package struct BackupRoutes: Sendable {
-    private static let malformed: String = "The body is not the JSON that this request takes."
-
     package let list = AdminRoute<NoBody, BackupList>(
         "GET /backups", .listBackups, "List backups, oldest first")
     package let start = AdminRoute<BackupStart, BackupReport>(
         "POST /backups/start", .startBackup, "Start a backup to the gateway's BACKUP_TARGET",
-        .optionalBody, .accepted, lenient: malformed)
+        .optionalBody, .accepted)
     package let acceptTarget = AdminRoute<NoBody, BackupReport>(
         "POST /backups/accept-target", .administer,
         "Start over in a BACKUP_TARGET that was emptied or replaced", .accepted)
     package let create = AdminRoute<NewBackup, BackupReport>(
-        "POST /backups", .administer, "Begin a backup that the client writes", lenient: malformed)
+        "POST /backups", .administer, "Begin a backup that the client writes")
     package let stream = AdminRoute<NoBody, BinaryBody>(
         "POST /backups/{id}/stream", .administer, "Read the encrypted catalogue")
     package let chunks = AdminRoute<BinaryBody, BinaryBody>(
         "POST /backups/{id}/chunks", .administer, "Read encrypted chunks")
     package let renew = AdminRoute<BackupDataReport, NoBody>(
-        "POST /backups/{id}/renew", .administer, "Renew a backup's lease for 60 s", .optionalBody,
-        lenient: malformed)
+        "POST /backups/{id}/renew", .administer, "Renew a backup's lease for 60 s", .optionalBody)
     /// With this right, a backup may be cancelled, but not declared complete.
     package let finish = AdminRoute<BackupOutcome, NoBody>(
-        "POST /backups/{id}/finish", .startBackup, "Record a backup's outcome", lenient: malformed,
+        "POST /backups/{id}/finish", .startBackup, "Record a backup's outcome",
         rightCovers: { $0.bytes == nil })
     package let delete = AdminRoute<NoBody, NoBody>(
         "DELETE /backups/{id}", .deleteBackup, "Delete a backup's record and pin, not its files")
     package let authenticate = AdminRoute<ManifestSignature, NoBody>(
-        "POST /backups/authenticate", .listBackups, "Check that the cluster signed a manifest",
-        lenient: malformed)
+        "POST /backups/authenticate", .listBackups, "Check that the cluster signed a manifest")
     package let endSchedule = AdminRoute<NoBody, NoBody>(
         "DELETE /backups/schedule", .deleteBackup, "Stop expecting scheduled backups")
 }

@@ -4,11 +4,9 @@ package struct FsckRoutes: Sendable {
     package let show = AdminRoute<NoBody, FsckProgress>(
         "GET /fsck", .getStatus, "Show the progress of the check")
     package let deep = AdminRoute<FsckCursor, DeepCheckPage>(
-        "POST /fsck/deep", .runFsck, "Read and decrypt one page of objects",
-        lenient: FsckCursor.rule)
+        "POST /fsck/deep", .runFsck, "Read and decrypt one page of objects")
     package let damaged = AdminRoute<FsckCursor, DamagedPage>(
-        "POST /fsck/damaged", .runFsck, "List one page of damaged objects", lenient: FsckCursor.rule
-    )
+        "POST /fsck/damaged", .runFsck, "List one page of damaged objects")
 }
 
 /// The last census of every range, and its unrepaired findings. A census checks that every
@@ -99,8 +97,8 @@ package struct FsckProgress: Codable, Sendable, Equatable {
     package var ranges: [String: Range] = [:]
     /// By name of the range.
     package var comparisons: [String: Comparison] = [:]
-    /// Changes while a comparison advances; `nil` before release 0.3.0.
-    package var comparedRows: UInt64?
+    /// Changes while a comparison advances.
+    package var comparedRows: UInt64 = 0
     /// By name of the range: how far a running comparison is, in percent. `nil` if there is none.
     package var comparing: [String: Double]?
     /// By name of the range: the damage of its only replica. `nil` if there is none.

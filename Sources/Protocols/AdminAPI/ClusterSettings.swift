@@ -4,7 +4,6 @@ package struct SettingsRoutes: Sendable {
     /// The other settings decide who can access objects, and `force` deletes copies.
     package let set = AdminRoute<SettingChange, ClusterSettings>(
         "POST /settings", .setRedundancy, "Change a cluster-wide setting",
-        lenient: #"The body must be {"name": TEXT, "value": TEXT}."#,
         rightCovers: {
             ["REPAIR_DELAY", "REPLICATION_FACTOR"].contains($0.canonicalName) && $0.force != true
         })
@@ -27,17 +26,17 @@ package struct ClusterSettings: Codable, Sendable, Equatable {
     package var replicationFactor: Int
     /// `nil` unless the factor is being raised. Until that is done, the old factor is reported.
     package var replicationChange: ReplicationChange?
-    /// What the loss of one node would still cost, and the remedy. Absent in release 0.2.0.
-    package var redundancyNotes: [String]?
+    /// What the loss of one node would still cost, and the remedy.
+    package var redundancyNotes: [String] = []
     package var metadataRanges: Int
     /// The active value.
     package var repairDelayMilliseconds: Int64
     /// Whether nothing is public, whatever ACLs and policies say.
     package var blockPublicAccess: Bool
-    /// The ownership controls of new buckets, or `none`. Release 0.2.0 does not report it.
-    package var defaultObjectOwnership: String?
-    /// 0: off. Absent before feature version 6.
-    package var undoWindowMilliseconds: Int64?
+    /// The ownership controls of new buckets, or `none`.
+    package var defaultObjectOwnership: String
+    /// 0: off.
+    package var undoWindowMilliseconds: Int64 = 0
     /// The coordinators that are up and report their setting.
     package var coordinators: [Coordinator]
 

@@ -116,7 +116,7 @@ package struct DeliveryStatus: Codable, Sendable, Equatable {
     package var queues: [QueueStatus] = []
     package var total = DeliveryCounts()
     package var problems: [String] = []
-    /// Only for replication, and not from release 0.3.0.
+    /// Only for replication.
     package var confirmation: DeliveryConfirmation?
 
     package init() {}

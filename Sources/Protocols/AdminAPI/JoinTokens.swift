@@ -2,8 +2,7 @@ package struct TokenRoutes: Sendable {
     package let list = AdminRoute<NoBody, JoinTokenList>(
         "GET /tokens", .listJoinTokens, "List join tokens")
     package let create = AdminRoute<NewJoinToken, CreatedJoinToken>(
-        "POST /tokens", .administer, "Create a join token, which is shown once",
-        lenient: NewJoinToken.rule)
+        "POST /tokens", .administer, "Create a join token, which is shown once")
     package let revoke = AdminRoute<NoBody, NoBody>(
         "DELETE /tokens/{id}", .revokeJoinToken, "Revoke a join token, which stays listed")
 }

@@ -1,10 +1,8 @@
 package struct SalvageRoutes: Sendable {
     package let start = AdminRoute<NewSalvage, SalvagePage>(
-        "POST /salvage", .administer, "Start a salvage, in place of any other on this gateway",
-        lenient: #"The body must be {"bucket": NAME, "dryRun": BOOLEAN}, both optional."#)
+        "POST /salvage", .administer, "Start a salvage, in place of any other on this gateway")
     package let poll = AdminRoute<SalvagePoll, SalvagePage>(
-        "POST /salvage/poll", .administer, "Read the next page of a salvage",
-        lenient: #"The body must be {"id": TEXT, "received": NUMBER}."#)
+        "POST /salvage/poll", .administer, "Read the next page of a salvage")
 }
 
 /// The request to start a salvage, which recovers objects from chunks that the catalogue does not

@@ -11,8 +11,6 @@ package struct ScrubReport: Codable, Sendable, Equatable {
         case running, idle
         /// The node did not respond.
         case down
-        /// The node runs release 0.1.0, whose scrub cannot be controlled.
-        case unsupported
     }
 
     /// One pass over all copies of a node.

@@ -9,7 +9,6 @@ package struct UserRoutes: Sendable {
         "POST /users/{name}/disable", .disableAccess, "Disable an account")
     package let delete = AdminRoute<NoBody, NoBody>(
         "DELETE /users/{name}", .administer, "Delete an account that owns no bucket, with its keys")
-    /// Release 0.1.0 lacks this route, and so cannot ignore the user or the policy.
     package let createKey = AdminRoute<NewAccessKey, CreatedAccessKey>(
         "POST /users/{name}/keys", .administer, "Create a key of an account or an IAM user")
     package let keyPolicy = AdminRoute<NoBody, AccessKeyPolicy>(
@@ -32,16 +31,15 @@ package struct NewUser: Codable, Sendable, Equatable {
 package struct UserReport: Codable, Sendable, Equatable {
     package var name: String
     package var email: String?
-    /// The 12 digits in its ARNs; `nil` from release 0.2.0.
-    package var accountId: String?
+    /// The 12 digits in its ARNs.
+    package var accountId = ""
     package var isEnabled: Bool
     /// Milliseconds since 1970, UTC; `nil` for the built-in user.
     package var createdMilliseconds: Int64?
     /// Without the root key.
     package var keyCount = 0
     package var bucketCount = 0
-    /// `nil` from release 0.2.0.
-    package var limits: AccountLimits?
+    package var limits = AccountLimits()
     /// What ``AccountLimits/bytes`` limits; `nil` unless it was asked for and could be read.
     package var storedBytes: UInt64?
 

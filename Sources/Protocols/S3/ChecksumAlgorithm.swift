@@ -24,14 +24,6 @@ package enum ChecksumAlgorithm: String, Sendable, CaseIterable {
         }
     }
 
-    /// The feature version that storing it needs; `nil` if every release knows it.
-    package var featureVersion: Int? {
-        switch self {
-        case .crc32, .crc32c, .crc64nvme, .sha1, .sha256: nil
-        case .sha512, .md5, .xxhash64, .xxhash3, .xxhash128: FeatureVersion.interoperability
-        }
-    }
-
     /// `x-amz-checksum-crc32`; also the name of the element in documents, in other case.
     package var headerName: String {
         switch self {

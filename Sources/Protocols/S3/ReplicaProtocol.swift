@@ -8,11 +8,10 @@ package enum ReplicaProtocol {
     package static let version = 1
     /// Its value is a ``ReplicaAction``.
     package static let parameter = "dst-replica"
-    /// In the responses to HeadBucket and GetBucketVersioning. 0 until the upgrade is finished.
+    /// In the responses to HeadBucket and GetBucketVersioning.
     package static let versionHeader = "x-dst-replica"
     package static let bucketHeader = "x-dst-bucket-id"
-    /// It changes when the cluster is recovered from a backup. Since feature version 5, with which
-    /// a cluster also remembers deletions.
+    /// It changes when the cluster is recovered from a backup. Releases before 0.4.0 do not send it.
     package static let timelineHeader = "x-dst-timeline"
     /// In the message that refuses a version which a client has deleted at the destination.
     package static let deletedWords = "deleted at the destination"

@@ -12,9 +12,6 @@ package struct LifecycleConfiguration: Equatable, Sendable {
     package let rules: [LifecycleRule]
 
     package init(rules: [LifecycleRule]) { self.rules = rules }
-
-    /// Feature version 3 cannot parse a rule that has neither `Filter` nor `Prefix`.
-    package var hasRuleWithoutFilter: Bool { rules.contains { $0.filter.form == .absent } }
 }
 
 package struct LifecycleRule: Equatable, Sendable {

@@ -18,7 +18,6 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let unreferenced = Method(rawValue: 15)
     package static let digest = Method(rawValue: 16)
     package static let confirmedQuery = Method(rawValue: 17)
-    /// Since feature version 6.
     package static let lookups = Method(rawValue: 18)
     // Cluster.
     /// The long poll by which every node follows the cluster's nodes, buckets, keys and map.
@@ -47,7 +46,7 @@ package struct Method: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let scrub = Method(rawValue: 58)
     package static let poolProbe = Method(rawValue: 59)
     package static let directOffer = Method(rawValue: 60)
-    /// A one-way hint that a gateway is about to read some blocks. Since feature version 6.
+    /// A one-way hint that a gateway is about to read some blocks.
     package static let chunkReadAhead = Method(rawValue: 61)
 
     package var description: String { MethodRule.of(self)?.name ?? "method-\(rawValue)" }

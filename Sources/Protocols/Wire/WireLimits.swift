@@ -5,8 +5,7 @@ import NIOCore
 package enum WireLimits {
     static let frameHeaderBytes = 12
     /// The largest message, which must fit in one frame; larger data is streamed as a body. The
-    /// whole state of the system range (the metadata of nodes, buckets and keys) must fit. Release
-    /// 0.1.0 accepts 8 MiB and announces that in its HELLO; its state has no user records.
+    /// whole state of the system range (the metadata of nodes, buckets and keys) must fit.
     package static let messageBytesMax = 20 << 20
     /// Bytes that a REQUEST frame adds before its message.
     static let requestHeadBytes = 8
@@ -19,7 +18,7 @@ package enum WireLimits {
     /// The text in a FAILURE frame is truncated to this length.
     static let failureTextBytesMax = 1024
     /// The flow-control window of a stream, which holds one whole fetch by a gateway. Each receiver
-    /// announces its own in HELLO; release 0.1.0 grants 512 KiB.
+    /// announces its own in HELLO.
     static let streamWindowBytes = 16 * Limits.encryptedBlockBytes
     /// The flow-control window of a connection. It has space for 63 streams whose readers have
     /// stopped.

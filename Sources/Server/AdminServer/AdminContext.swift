@@ -56,21 +56,6 @@ package struct AdminContext: JobContext {
     func objects(for caller: AdminCaller) -> ObjectService {
         objects.acting(for: Caller(client: caller.client))
     }
-
-    /// Refuses a feature until the feature version that it needs is active.
-    ///
-    /// - Parameter feature: The subject of the message, such as "A backup".
-    func require(_ version: Int, for feature: String) async throws {
-        // A new cluster is at feature version 1 until its founding coordinators have reported.
-        _ = await follower.wait(atMost: ClusterClientLimits.adminWaitTimeout) {
-            $0.featureVersion != 1
-        }
-        try Self.require(version, in: follower.state, for: feature)
-    }
-
-    static func require(_ version: Int, in state: ClusterState, for feature: String) throws {
-        if state.featureVersion < version { throw S3Error.needsVersion(version, for: feature) }
-    }
 }
 
 extension AdminRouter {
@@ -89,9 +74,6 @@ extension AdminRouter {
                 catalogue: context.system, keys: keys, clocks: context.clocks,
                 logger: context.logger,
                 cluster: { follower.state },
-                waitUntil: {
-                    await follower.wait(atMost: ClusterClientLimits.adminWaitTimeout, until: $0)
-                },
                 barrier: { try await follower.waitForGateways(toApply: $0) },
                 access: context.access, migration: jobs.migration, targets: targets),
             AdminTokens(

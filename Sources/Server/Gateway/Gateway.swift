@@ -180,12 +180,9 @@ package final class Gateway: Service {
             access.update(state)
             keys.update(state.accessKeys, users: state.users)
         }
-        let readsDirectly: Bool = configuration.settings[.data.directReads]
         chunks = RemoteChunkClient(
-            pool: dependencies.pool, clocks: dependencies.clocks, logger: dependencies.logger
-        ) {
-            readsDirectly && follower.state.featureVersion >= FeatureVersion.integrity
-        }
+            pool: dependencies.pool, clocks: dependencies.clocks, logger: dependencies.logger,
+            readsDirectly: configuration.settings[.data.directReads])
         let objects = ObjectService(
             cluster: cluster, catalogue: catalogue, chunks: chunks, keys: ring,
             clocks: dependencies.clocks,

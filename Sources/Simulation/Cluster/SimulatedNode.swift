@@ -58,7 +58,7 @@ final class SimulatedNode: @unchecked Sendable {
         address = "\(name):9000"
         if role == .coordinator { network.coordinator(name, isAt: address) }
         // Only coordinators apply commands, so the other roles may as well be upgraded first.
-        if settings.upgrades, role != .coordinator { supportedVersions = .simulatedNext }
+        if settings.upgrades { supportedVersions = role == .coordinator ? .floor : .simulatedNext }
         let drift = settings.driftMillionthsMax
         driftMillionths = .random(in: -drift...drift, using: &time.random)
         chunkDisk = Self.emptyDisk(settings)

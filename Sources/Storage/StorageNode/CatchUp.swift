@@ -98,8 +98,6 @@ package final class CatchUp: Sendable {
     /// replica node. The wait is bounded because the queues also hold the repairs of other nodes
     /// and of new writes.
     private func waitForRepairQueues() async throws {
-        // Older coordinators refuse the request from a storage node.
-        guard node.map.featureVersion >= FeatureVersion.interoperability else { return }
         let end = clocks.monotonic.milliseconds + Self.queueWaitMillisecondsMax
         while clocks.monotonic.milliseconds < end, !node.follower.state.hasUnavailableReplica,
             await !areQueuesEmpty()

@@ -44,12 +44,11 @@ final class CensusRequests: Sendable {
     }
 
     /// Whether the node may stop reporting the problem for which it requested a census, because the
-    /// census has had ``StorageNodeLimits/censusLeadMilliseconds`` to take over. Older feature
-    /// versions have no census, so no acceptance is awaited there.
-    func isSettled(featureVersion: Int) -> Bool {
+    /// census has had ``StorageNodeLimits/censusLeadMilliseconds`` to take over.
+    var isSettled: Bool {
         let state = state.withLock { $0 }
         guard let changedAt = state.changedAt else { return true }
-        return (state.accepted == state.wanted || featureVersion < FeatureVersion.recovery)
+        return state.accepted == state.wanted
             && clocks.monotonic.milliseconds
                 >= changedAt.milliseconds + StorageNodeLimits.censusLeadMilliseconds
     }

@@ -28,7 +28,7 @@ struct ChunkSweep: Sendable {
         case stale = "no contact with the cluster leader"
         case hold = "the cluster was put on hold"
         case timeline = "the catalogue was restored or rolled back"
-        case unconfirmed = "a range's leader runs an older release, or counts other ranges"
+        case unconfirmed = "a range's leader counts other ranges"
         case unchecked = "the integrity check of a range has not ended"
 
         var description: String { rawValue }
@@ -281,7 +281,8 @@ struct SweepClient: SweepQuerying {
 
     func isChecked(_ range: RangeID, within age: UInt64, of all: [RangeID]) async throws -> Bool {
         let reply = try await send(range, .with { $0.checkWithinMs = age })
-        guard all.map(\.rawValue).sorted().elementsEqual(1...reply.rangeCount) else {
+        guard all.map(\.rawValue).sorted().elementsEqual((0..<reply.rangeCount).lazy.map { $0 + 1 })
+        else {
             throw ChunkSweep.Interruption.unconfirmed
         }
         return reply.isChecked
@@ -293,11 +294,7 @@ struct SweepClient: SweepQuerying {
         var request = request
         request.range = range.rawValue
         request.timeMs = clocks.wall.milliseconds
-        let reply = try await client.sweep(
+        return try await client.sweep(
             request, deadline: client.now + StorageNodeLimits.sweepDeadline)
-        // A leader of an older release sends no range count. Its response cannot be trusted,
-        // because no second catalogue replica (a witness) has confirmed it.
-        guard reply.rangeCount > 0 else { throw ChunkSweep.Interruption.unconfirmed }
-        return reply
     }
 }

@@ -12,8 +12,7 @@ struct CopySender: Sendable {
     let budget: RepairBudget
 
     func send(_ call: ServerCall) {
-        // Finish within half of the call's remaining time, in seconds. A node of release 0.1.0
-        // allows only 60 s, whatever the budget.
+        // Finish within half of the call's remaining time, in seconds.
         let limit = Double(max(0, (call.deadline - call.eventLoop.now).nanoseconds)) / 2e9
         call.run { try await send($0, within: limit) }
     }

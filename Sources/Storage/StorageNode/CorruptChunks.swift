@@ -63,11 +63,7 @@ struct CorruptChunks: Sendable {
         var handedOver: [ChunkID] = []
         for round in 1... {
             try await clocks.tick(every: StorageNodeLimits.corruptPause)
-            let version = gate.map.featureVersion
-            // The census exists from `FeatureVersion.recovery` (release 0.2.0) on; before that, the
-            // node keeps reporting the copies. `isSettled` means that the request for a census was
-            // accepted and the census has had time to take over.
-            if version >= FeatureVersion.recovery, census.isSettled(featureVersion: version) {
+            if census.isSettled {
                 store.markIrreparable(handedOver)
                 handedOver = []
             }

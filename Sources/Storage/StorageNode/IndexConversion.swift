@@ -4,13 +4,13 @@ import Logging
 import SQLite
 
 /// The one-time job that adds page checksums to the chunk index. Older releases cannot use the
-/// converted index, so it waits until the cluster's feature version rules out a downgrade.
+/// converted index, so it waits for the cluster's state, which rules out a downgrade to them.
 struct IndexConversion: Sendable {
     private static let pause: Duration = .milliseconds(250)
     private static let retryPause: Duration = .seconds(30)
 
     let store: ChunkStore
-    let featureVersion: @Sendable () -> Int
+    let hasMap: @Sendable () -> Bool
     /// Marks the data directory so that older releases refuse to open it. It runs before the index
     /// changes. Blocks.
     let raiseDirectoryFormat: @Sendable () throws -> Void
@@ -24,9 +24,7 @@ struct IndexConversion: Sendable {
     func run() async throws {
         // A new disk starts in the oldest format too, which is no upgrade to report.
         let level: Logger.Level = store.usage.chunkCount == 0 ? .debug : .info
-        while featureVersion() < FeatureVersion.integrity {
-            try await clocks.tick(every: Self.pause)
-        }
+        while !hasMap() { try await clocks.tick(every: Self.pause) }
         let thread = DiskThread(name: "index-convert", jobCountMax: 1)
         defer { thread.stop() }
         while true {

@@ -82,7 +82,7 @@ struct MissingChunks: Sendable {
         try await complete(Round(damage: damage, createdBefore: .max, pause: .zero))
         puller.budget.setLocalBacklog(chunks: 0, bytes: 0)
         // Keep reporting the damage until the census can report chunks that no node had.
-        while store.damage == damage, !census.isSettled(featureVersion: gate.map.featureVersion) {
+        while store.damage == damage, !census.isSettled {
             try await clocks.sleep(for: StorageNodeLimits.maintenancePause)
         }
         await store.clearDamage(damage)

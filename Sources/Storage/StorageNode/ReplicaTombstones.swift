@@ -30,7 +30,6 @@ struct TombstoneProbe: TombstoneProbing {
             }
             reason = reply.status.summary(reply.detail)
         } catch {
-            // This includes a node of release 0.1.0, which lacks the method.
             reason = "\(error)"
         }
         logger.info(

@@ -8,9 +8,7 @@ extension SizeMix {
     /// usable space from the result.
     ///
     /// - Parameter copies: The replication factor.
-    init(_ sizes: ChunkSizes, copies: Int, featureVersion: Int) {
-        // From feature version 5, small chunks can be erasure-coded, and only tiny ones cannot.
-        let small = featureVersion >= FeatureVersion.integrity ? 0 : sizes.smallCopyBytes
+    init(_ sizes: ChunkSizes, copies: Int) {
         let all =
             sizes.tinyCopyBytes + sizes.smallCopyBytes + sizes.largeCopyBytes
             + sizes.codedBytes * Double(max(1, copies))
@@ -18,7 +16,7 @@ extension SizeMix {
             whole > 0 ? UInt32(clamping: Int((100 * part / whole).rounded())) : 0
         }
         self.init(
-            replicatedPercent: percent(sizes.tinyCopyBytes + small, of: all),
+            replicatedPercent: percent(sizes.tinyCopyBytes, of: all),
             paddingPercent: percent(sizes.extentBytes - sizes.payloadBytes, of: sizes.payloadBytes))
     }
 }

@@ -8,11 +8,8 @@ import Wire
 extension StorageNode {
     /// The identity of one disk within its process, and what it shares with the other disks.
     package struct Disk: Sendable {
-        /// Returns why the node may not send heartbeats yet, or `nil`. For example, the cluster's
-        /// feature version may not support several disks per process. `isRegistered` is whether the
-        /// cluster already lists this node.
-        package typealias Admission =
-            @Sendable (_ featureVersion: Int, _ isRegistered: Bool) -> String?
+        /// Returns why the node may not send heartbeats yet, or `nil`.
+        package typealias Admission = @Sendable () -> String?
 
         /// Identifies the process, so that the cluster can tell which disks fail together.
         let machine: String
@@ -50,20 +47,8 @@ extension StorageNode {
 
     private static let admissionPause = Duration.milliseconds(100)
 
-    /// The cluster's feature version. Before the first contact, this is the last version recorded
-    /// on this disk: a removed node receives no cluster state, and learns of its removal only by
-    /// sending a heartbeat.
-    var activeFeatureVersion: Int {
-        let state = follower.state
-        return state.cluster == nil
-            ? Int(follower.mark?.value.featureVersion ?? 0) : state.featureVersion
-    }
-
     /// Why this disk may not send heartbeats yet; `nil` if it may.
-    var admissionBlocker: String? {
-        dependencies.disk?.admission(
-            activeFeatureVersion, follower.state.nodes[configuration.node] != nil)
-    }
+    var admissionBlocker: String? { dependencies.disk?.admission() }
 
     func waitForAdmission() async throws {
         while admissionBlocker != nil {

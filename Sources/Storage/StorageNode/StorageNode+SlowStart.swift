@@ -33,10 +33,6 @@ extension StorageNode {
             return report
         }
         do {
-            // An older leader would wait for this node without a limit.
-            while follower.state.featureVersion < FeatureVersion.upkeep {
-                try await clocks.tick(every: StorageNodeLimits.maintenancePause)
-            }
             try await withThrowingTaskGroup(of: Void.self) { group in
                 defer { group.cancelAll() }
                 group.addTask { try await heartbeats.runAsStopped() }

@@ -128,7 +128,7 @@ extension StorageNode {
             clocks: clocks, logger: logger)
         let sweep = sweep(of: store)
         let conversion = IndexConversion(
-            store: store, featureVersion: { self.follower.state.featureVersion },
+            store: store, hasMap: { self.hasMap },
             raiseDirectoryFormat: dependencies.raiseDirectoryFormat,
             report: { note in self.indexNote.withLock { $0 = note } }, clocks: clocks,
             logger: logger)

@@ -419,9 +419,7 @@ package final class StorageNode: Service {
         report.freeBytes = UInt64(usage?.freeBytes ?? 0)
         report.fileSystemFreeBytes = store.map { UInt64(clamping: $0.fileSystemFreeBytes) }
         if let sizes = store?.sizes {
-            let map = gate.map
-            report.sizeMix = SizeMix(
-                sizes, copies: map.replicationFactor, featureVersion: map.featureVersion)
+            report.sizeMix = SizeMix(sizes, copies: gate.map.replicationFactor)
         }
         report.refusesWrites =
             isStopping.load(ordering: .relaxed) || store == nil || store?.failure != nil
@@ -440,7 +438,6 @@ package final class StorageNode: Service {
         if let disk = dependencies.disk {
             report.typedProblems = disk.outages()
             report.notes += disk.notes()
-            report.omitsMachine = activeFeatureVersion < FeatureVersion.interoperability
         }
         keyRing.describe(in: &report)
         if let note = indexNote.withLock({ $0 }) { report.notes.append(note) }

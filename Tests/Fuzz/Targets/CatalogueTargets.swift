@@ -40,7 +40,7 @@ private struct MemoryStore {
     /// Rows are fewer than an input has bytes: to delete them is faster than a new store.
     /// Tables that a feature version added go with it.
     func empty() throws(SQLiteError) {
-        connection.knownRules = 0
+        connection.knownFeatureVersion = 0
         for name in try Self.tables(of: connection) {
             try connection.execute(
                 firstTables.contains(name) ? "DELETE FROM \(name)" : "DROP TABLE \(name)")

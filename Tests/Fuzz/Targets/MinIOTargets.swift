@@ -39,9 +39,8 @@ private func feedArchive(_ input: [UInt8]) {
     let files = input.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
     var bytes = zipped(zip(fileNames, files).map { ("iam-assets/\($0).json", Array($1)) })
     if let archive = try? IAMArchive(zip: bytes) {
-        var target = ImportTarget(
+        let target = ImportTarget(
             account: "tenant", directory: IAMDirectory(), now: WallTime(milliseconds: 0))
-        target.hasAdminAPI = input.count.isMultiple(of: 2)
         let plan = try? ImportPlan(archive, target: target)
         for key in plan?.keysToCreate ?? [] {
             let id = key.record.id

@@ -71,7 +71,7 @@ struct OpenAPIDocument {
             ],
         ]
         entry["x-right"] = operation.right?.name
-        if let body = try content(operation.request, isStrict: operation.lenientBodyError == nil) {
+        if let body = try content(operation.request, isStrict: true) {
             entry["requestBody"] = [
                 "required": !operation.traits.contains(.optionalBody), "content": body,
             ]

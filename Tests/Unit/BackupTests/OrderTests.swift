@@ -7,11 +7,9 @@ struct OrderTests {
     private let fixture = Fixture()
 
     @discardableResult
-    private func write(second: Int64, index: UInt64, version: Int = FeatureVersion.current)
-        async throws -> BackupID
-    {
+    private func write(second: Int64, index: UInt64) async throws -> BackupID {
         let source = FakeSource(second: second) {
-            ($0.appliedIndex, $0.featureVersion, $0.dataBytes) = (index, version, 100)
+            ($0.appliedIndex, $0.dataBytes) = (index, 100)
             $0.createdMilliseconds = 1_700_000_000_000 + second * 1000
         }
         return try await fixture.write(source).id
@@ -29,8 +27,10 @@ struct OrderTests {
     @Test func `a backup ID is required if dates of an earlier release contradict the catalogue`()
         async throws
     {
-        let wrong = try await write(second: 9, index: 1, version: FeatureVersion.integrity)
-        let last = try await write(second: 5, index: 2, version: FeatureVersion.integrity)
+        let wrong = try await write(second: 9, index: 1)
+        let last = try await write(second: 5, index: 2)
+        // Releases before 0.5.0 did not write this file.
+        try await fixture.target.remove("\(last)/\(BackupOrder.fileName)")
         let error = await #expect(throws: BackupError.self) { try await fixture.open() }
         for part in ["\(wrong)", "\(last)", "--id"] {
             #expect(error?.description.contains(part) == true)

@@ -103,24 +103,4 @@ struct SweepTests {
         }
         #expect(response.failure == .invalidCommand)
     }
-
-    @Test mutating func `a file of version 1 gets the table from its rows`() throws {
-        let (create, upload) = make.createUpload("multi")
-        for command in [make.put("a"), make.put("long", size: 300 << 20), create, make.put("b")] {
-            #expect(try store.apply(command).failure == .none)
-        }
-        _ = try store.apply(make.putInline("inline", "text"))
-        _ = try store.apply(
-            make.putPart(1, of: upload, key: "multi", size: Limits.partBytesMin, etag: "p"))
-        _ = try store.apply(make.delete("b"))
-        let digest = try store.contentDigest()
-        store.close()
-        let path = scratch.file("range")
-        let connection = try SQLiteConnection(path: path, mode: .readWrite, cacheKiB: 100)
-        try connection.execute("DROP TABLE named; PRAGMA user_version = 1")
-        let old = try RangeStore.open(path: path, range: range)
-        #expect(try old.contentDigest() == digest)
-        old.close()
-        #expect(try RangeStore.open(path: path, range: range).contentDigest() == digest)
-    }
 }

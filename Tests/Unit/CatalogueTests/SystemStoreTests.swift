@@ -339,23 +339,6 @@ struct SystemStoreTests {
         #expect(found.joinToken.role == .gateway)
     }
 
-    @Test mutating func `a file of version 1 gains the table of join tokens`() throws {
-        try initialize()
-        store.close()
-        let connection = try SQLiteConnection(
-            path: scratch.file("system"), mode: .readWrite, cacheKiB: 100)
-        try connection.execute("DROP TABLE join_tokens; PRAGMA user_version = 1")
-        let old = try SystemStore.open(path: scratch.file("system"))
-        let put = make.system {
-            $0.putJoinToken.token.id = Data(repeating: 1, count: 8)
-            $0.putJoinToken.token.secretHash = Data(repeating: 1, count: 32)
-            $0.putJoinToken.token.role = .storage
-            $0.putJoinToken.token.expiresMs = 1 << 41
-        }
-        #expect(try old.apply(put).failure == .none)
-        old.close()
-    }
-
     @Test mutating func `followers receive the deletions, or else the full state`() throws {
         try initialize()
         for id in ["k1", "k2"] {

@@ -23,12 +23,9 @@ import Testing
             logger: Logger(label: "") { _ in SwiftLogNoOpLogHandler() })
     }
 
-    private func reply(incarnation: UInt64 = 0, timeline: UInt64 = 0, version: UInt32 = 3)
-        -> ProtoWatchReply
-    {
+    private func reply(incarnation: UInt64 = 0, timeline: UInt64 = 0) -> ProtoWatchReply {
         .with {
             ($0.mark.incarnation, $0.mark.timeline) = (incarnation, timeline)
-            $0.mark.featureVersion = version
             $0.mark.positions = [.with { ($0.range, $0.term, $0.index) = (1, 2, 30) }]
         }
     }
@@ -74,15 +71,6 @@ import Testing
         #expect(mark.advance(by: reply(incarnation: 4, timeline: 10), at: now) != nil)
         #expect(mark.advance(by: reply(incarnation: 5, timeline: 8), at: now) != nil)
         #expect(mark.value.timeline == 9)
-    }
-
-    @Test func `the first release is followed only until the upgrade is finalized`() {
-        let mark = open()
-        #expect(mark.advance(by: reply(version: 2), at: now) == nil)
-        #expect(mark.advance(by: ProtoWatchReply(), at: now) == nil)
-        #expect(mark.index(of: RangeID(rawValue: 1)) == 30)
-        #expect(mark.advance(by: reply(version: 3), at: now) == nil)
-        #expect(mark.advance(by: ProtoWatchReply(), at: now) != nil)
     }
 
     @Test func `a file that cannot be written is a problem, not an outage`() async throws {

@@ -64,7 +64,7 @@ import Testing
             let group = try GroupRecovery(range: range, first: .none, store: store, log: log)
             #expect(group.note.membership == Membership(voters: [outcome.node]))
             #expect(group.recovery.entries.isEmpty)
-            #expect(store.featureVersion == FeatureVersion.recovery)
+            #expect(store.featureVersion == FeatureVersion.floor)
         }
         let system = try SystemStore.open(path: path + "/catalogue/system.sqlite")
         defer { system.close() }

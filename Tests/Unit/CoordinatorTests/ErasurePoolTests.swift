@@ -106,7 +106,6 @@ final class ErasurePoolTests {
     @Test func `nothing differs from the last release before feature version 4`() throws {
         let long = String(repeating: "m", count: 256)
         try form("3+2", nodes: 5, version: 3)
-        #expect(try applySetting() == nil)
         #expect(try set(profile.code) == .invalidCommand)
         #expect(try assign([1, 2, 3, 4, 5]) == .invalidCommand)
         #expect(try change(.with { $0.retirePool = 99 }) == .none)

@@ -1,4 +1,5 @@
 import ClusterView
+import Core
 import Messages
 import NIOCore
 import Testing
@@ -20,7 +21,10 @@ import Wire
         await former.port.stopAccepting()
         let leader = try await StubCoordinator(2, at: address, .watch) { (_: ProtoWatchRequest) in
             try await Task.sleep(for: .milliseconds(10))
-            return ProtoWatchReply.with { $0.status = .done }
+            return ProtoWatchReply.with {
+                ($0.status, $0.changes.featureVersion) = (.done, UInt32(FeatureVersion.floor))
+                $0.changes.isFull = true
+            }
         }
 
         let following = Task { await follower.run() }

@@ -7,11 +7,10 @@ import Testing
 @Suite struct RepairDelayPlanTests {
     private let nodes = (1...UInt64(3)).map { NodeID(high: 0, low: $0) }
 
-    private func state(delay: Int64, configured: Int64 = 0, version: UInt32 = 3) -> ClusterState {
+    private func state(delay: Int64, configured: Int64 = 0) -> ClusterState {
         var state = ClusterState()
         let isApplied = state.apply(
             ProtoChanges.with { changes in
-                changes.featureVersion = version
                 changes.settings.repairDelayMs = delay
                 changes.settings.configuredRepairDelayMs = configured
                 changes.nodes = nodes.map { id in
@@ -40,7 +39,6 @@ import Testing
         for reported in [[20_000, 20_000, 600_000], [20_000, 20_000, 0], [20_000], [5, 5, 5]] {
             #expect(setting(reported.map(Int64.init), in: formed) == nil, "\(reported)")
         }
-        #expect(setting([20_000, 20_000, 20_000], in: state(delay: 600_000, version: 2)) == nil)
     }
 
     @Test func `an unchanged setting does not undo the command`() {

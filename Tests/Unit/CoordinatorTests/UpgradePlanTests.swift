@@ -31,7 +31,7 @@ import Wire
     ) -> UpgradePlan {
         UpgradePlan(
             active: 2, nodes: nodes.compactMap { ClusterState.Node($0) },
-            members: Set(members.map(Self.node)), stopped: Set(stopped.map(Self.node)))
+            members: Set(members.map(Self.node)), stopped: Set(stopped.map(Self.node)), running: [])
     }
 
     @Test(arguments: [ProtoRole.storage, .gateway])

@@ -91,12 +91,12 @@ struct AccessStoreTests {
         }
     }
 
-    private func watch(version: Int = FeatureVersion.recovery) {
+    private func watch() {
         let now = catalogue.state.withLock { $0 }
         var cluster = ClusterState()
         _ = cluster.apply(
             ProtoChanges.with {
-                ($0.featureVersion, $0.timeline) = (UInt32(version), now.timeline)
+                $0.timeline = now.timeline
                 $0.buckets = [now.bucket]
             })
         store.update(cluster)
@@ -187,17 +187,6 @@ struct AccessStoreTests {
             }
         }
         #expect(error?.code == .operationAborted)
-    }
-
-    @Test func `before feature version 3 nothing is public and nothing can be changed`()
-        async throws
-    {
-        watch(version: FeatureVersion.firstRelease)
-        #expect(store.blocksPublicAccess && !store.isActive)
-        let error = await #expect(throws: S3Error.self) {
-            try await store.change(try await bucket()) { _ in .delete(.policy) }
-        }
-        #expect(error?.message.contains("finish the upgrade") == true)
     }
 
     @Test func `the cache shares a fetch, and evicts the least recently used`() async throws {

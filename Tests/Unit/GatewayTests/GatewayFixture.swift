@@ -76,7 +76,7 @@ final class GatewayFixture: Sendable {
             AdminKeys(
                 catalogue: AdminCatalogue(catalogue: catalogue, clocks: clocks), keys: keys,
                 clocks: clocks, logger: logger,
-                cluster: { ClusterState() }, waitUntil: { $0(ClusterState()) }, barrier: { _ in })
+                cluster: { ClusterState() }, barrier: { _ in })
         ])
         admin.on(adminAPI.cluster.status) { _ in
             StatusReport.make([], state: .init(), isFresh: true)
@@ -202,15 +202,13 @@ private final class StaticCluster: ClusterStateClient {
     init(_ catalogue: ModelCatalogue) {
         self.catalogue = catalogue
         let nodes = (1...3).map { NodeID(high: 1, low: $0) }
-        var snapshot = ClusterSnapshot(
+        snapshot = ClusterSnapshot(
             epoch: Epoch(rawValue: 1), replicationFactor: 3,
             partitions: PartitionID.all.map { _ in PartitionPlace(nodes: nodes) },
             health: Dictionary(
                 uniqueKeysWithValues: nodes.map {
                     ($0, ClusterSnapshot.Health(state: .up, acceptsWrites: true))
                 }))
-        snapshot.hasVersions = true
-        self.snapshot = snapshot
     }
 
     func bucket(named name: String) -> BucketInfo? { catalogue.bucket(named: name) }

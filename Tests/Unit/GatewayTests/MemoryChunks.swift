@@ -28,7 +28,8 @@ final class MemoryChunks: ChunkClient {
         _ request: ChunkWriteRequest, to node: NodeID,
         onReply: @escaping @Sendable (ChunkWriteReply) -> Void
     ) -> any ChunkWriteStream {
-        MemoryWrite { [self] bytes in
+        MemoryWrite { [self] sent in
+            let bytes = Array(sent.dropLast(4))
             chunks.withLock { $0[CopyKey(chunk: request.chunk, node: node)] = bytes }
             let isWhole = bytes.count == request.encryptedBytes
             let acknowledge = { @Sendable in onReply(isWhole ? .acked : .refused(.invalid)) }

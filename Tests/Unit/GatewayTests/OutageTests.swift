@@ -115,19 +115,6 @@ import Testing
         #expect(!problems([leader]).contains("requests are served"))
     }
 
-    @Test func `an upgrade is reported under a leader of the first release`() throws {
-        var leader = reply(from: 1, leader: 1)
-        func report() -> UpgradeReport? {
-            StatusReport.make([leader], state: ClusterState(), isFresh: true).upgrade
-        }
-        #expect(report() == nil)
-        leader.state.featureVersion = 0
-        let upgrade = try #require(report())
-        #expect(upgrade.activeFeatureVersion == 2 && upgrade.isPending)
-        #expect(upgrade.blockers == ["s4"])
-        #expect(upgrade.binaries.map(\.nodes) == [["s4"], ["c1", "c2", "c3"]])
-    }
-
     @Test func `a stale gateway serves the status report to the root key, and nothing else`()
         async throws
     {

@@ -39,11 +39,6 @@ import Testing
     func `every body framing works with every checksum`(algorithm: ChecksumAlgorithm) async throws {
         try await GatewayFixture.with { fixture in
             _ = try await fixture.send("PUT", "/bucket")
-            if let version = algorithm.featureVersion {
-                var cluster = ClusterState()
-                _ = cluster.apply(ProtoChanges.with { $0.featureVersion = UInt32(version) })
-                fixture.access.update(cluster)
-            }
             let sum = ChecksumHasher.of(body, algorithm).text
             for mode in [
                 "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER", "STREAMING-UNSIGNED-PAYLOAD-TRAILER",

@@ -50,9 +50,6 @@ import Testing
         #expect(large.replicatedBytes == 4096)
         let photo = ProtoListedVersion.with { $0.size = 300 << 10 }
         #expect(layout.demand(of: photo).codedBytes == ["4+2": 304 << 10])
-        var old = layout
-        old.codesSmallChunks = false
-        #expect(old.demand(of: photo).replicatedBytes == 304 << 10)
     }
 
     @Test func copiesNeedSpaceOnDifferentNodes() throws {

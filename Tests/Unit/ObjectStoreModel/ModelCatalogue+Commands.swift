@@ -20,23 +20,23 @@ extension ModelCatalogue.State {
             return result
         case .deleteObjects(let deletion):
             return change(deletion.bucket, at: time) { $1 = $0.apply(deletion, ids, time) }
-        case .deleteVersions(let deletion) where !isOldRelease:
+        case .deleteVersions(let deletion):
             return change(deletion.bucket, at: time) { bucket, result in
                 result.outcomes = deletion.targets.enumerated().map {
                     bucket.delete($1, owner: deletion.owner, id: ids[$0], at: time)
                 }
             }
-        case .expireVersions(let batch) where !isOldRelease:
+        case .expireVersions(let batch):
             return change(batch.bucket, at: time) { bucket, result in
                 result.outcomes = batch.expiries.enumerated().map {
                     bucket.expire($1, id: ids[$0], at: time)
                 }
             }
-        case .updateVersion(let update) where !isOldRelease:
+        case .updateVersion(let update):
             return change(update.bucket, at: time) { $1.failure = $0.update(update, at: time) }
-        case .setVersioning(let setting) where !isOldRelease:
+        case .setVersioning(let setting):
             return change(setting.bucket) { $1.failure = $0.apply(setting) }
-        case .setObjectLock(let setting) where !isOldRelease:
+        case .setObjectLock(let setting):
             return change(setting.bucket) { $1.failure = $0.apply(setting) }
         case .replaceHead(let head): return change(head.bucket) { $1.failure = $0.apply(head) }
         case .setObjectAccess(let acl): return change(acl.bucket) { $1.failure = $0.apply(acl) }

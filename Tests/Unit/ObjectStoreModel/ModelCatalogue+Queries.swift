@@ -7,7 +7,7 @@ extension ModelCatalogue.State {
     mutating func respond(_ query: ProtoRangeQuery) -> ProtoRangeResponse {
         queries += 1
         var response = ProtoRangeResponse()
-        switch isOldRelease ? Self.oldKind(of: query) : query.kind {
+        switch query.kind {
         case .getObject(let query):
             return read(query.bucket) { $1 = $0.respond(query) }
         case .listObjects(let query):
@@ -76,16 +76,5 @@ extension ModelCatalogue.State {
     ) -> ProtoRangeResponse {
         guard !fenced.contains(bucket) else { return .with { $0.failure = .noSuchBucket } }
         return .with { fill(contents[bucket] ?? ModelBucket(), &$0) }
-    }
-
-    /// As release 0.1.0 decodes it.
-    private static func oldKind(of query: ProtoRangeQuery) -> ProtoRangeQuery.OneOf_Kind? {
-        switch query.kind {
-        case .listVersions, .getBucketSettings: return nil
-        case .getObject(var request):
-            request.clearVersion()
-            return .getObject(request)
-        default: return query.kind
-        }
     }
 }

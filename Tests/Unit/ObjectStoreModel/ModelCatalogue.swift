@@ -37,8 +37,6 @@ package final class ModelCatalogue: CatalogueClient {
         var between: (@Sendable () async throws -> Void)?
         var queries = 0
         var commandBytesPeak = 0
-        /// It knows neither the commands nor the queries of versions.
-        var isOldRelease = false
 
         /// Of all versions.
         var bodies: [ProtoBody] {
@@ -170,6 +168,7 @@ package final class ModelCatalogue: CatalogueClient {
                 let limit = min(Int(query.limit), ObjectStoreLimits.pageEntriesMax)
                 response.buckets.buckets = Array(all.prefix(limit))
                 response.buckets.isTruncated = all.count > limit
+            case .listAccessKeyUses: break
             default: response.failure = .invalidCommand
             }
             return response

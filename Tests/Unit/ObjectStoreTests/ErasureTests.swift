@@ -132,7 +132,7 @@ import Testing
 
     @Test func `small chunks, a bucket override and a down node give copies`() async throws {
         let fixture = try await StoreFixture.coded()
-        try await fixture.put("small", Array(Self.bytes.prefix((1 << 20) - 1)))
+        try await fixture.put("small", Array(Self.bytes.prefix((128 << 10) - 1)))
         let bucket = try #require(fixture.cluster.bucket(named: "b")).id
         fixture.cluster.update { $0.bucketProfiles = [bucket: nil] }
         try await fixture.put("override", Self.bytes)

@@ -267,12 +267,16 @@ final class ModelStream: ChunkWriteStream {
 
     private func finishIfEnded() {
         // What is over has lost its queue: it ended for other reasons than its last piece.
-        let (received, isEnded) = state.withLock {
+        let (sent, isEnded) = state.withLock {
             ($0.received, $0.isEnded && $0.queue.isEmpty && !$0.isOver)
         }
         guard isEnded else { return }
+        let received = Array(sent.dropLast(4))
         precondition(
             received.count == request.encryptedBytes, "\(received.count) bytes, not as announced")
+        precondition(
+            sent.suffix(4).elementsEqual(received.withUnsafeBytes(CRC32C.of).bigEndianBytes),
+            "wrong CRC-32C")
         let isStored = model.state.withLock { model in
             guard !model.tombstones.contains(request.chunk) else { return false }
             model.nodes[node]?.chunks[request.chunk] = received

@@ -8,7 +8,6 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct SmallErasureTests {
     private func stored(_ bytes: [UInt8], _ profile: String = "3+2") async throws -> StoreFixture {
         let fixture = try await StoreFixture.coded(profile)
-        fixture.cluster.update { $0.codesSmallChunks = true }
         try await fixture.put("k", bytes)
         #expect(fixture.storedChunks.map(\.profile) == [ErasureProfile(profile)])
         return fixture
@@ -52,13 +51,9 @@ import Testing
         try await expectReads(bytes, fixture)
     }
 
-    @Test(arguments: [(128 << 10 - 1, true), (128 << 10, false), (1 << 20 - 1, false)])
-    func `copies are kept below 128 KiB and before feature version 5`(
-        size: Int, isActive: Bool
-    ) async throws {
+    @Test func `a chunk below 128 KiB is stored as copies`() async throws {
         let fixture = try await StoreFixture.coded()
-        fixture.cluster.update { $0.codesSmallChunks = isActive }
-        try await fixture.put("k", pattern(size))
+        try await fixture.put("k", pattern(128 << 10 - 1))
         #expect(fixture.storedChunks.map(\.profile) == [nil])
         #expect(fixture.service.erasureCounters.values == .init())
     }

@@ -58,7 +58,6 @@ struct StoreFixture {
             ClusterSnapshot(
                 epoch: Epoch(rawValue: 5), replicationFactor: replication,
                 partitions: partitions, health: health), catalogue)
-        cluster.update { $0.hasVersions = true }
         service = ObjectService(
             cluster: cluster, catalogue: catalogue, chunks: chunks, keys: keys, clocks: clocks,
             random: StoreFixture.seeded(seed))

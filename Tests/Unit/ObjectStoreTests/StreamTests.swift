@@ -9,9 +9,8 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct StreamTests {
     private static let chunk = Limits.chunkBytesMax
 
-    private func stored(_ bytes: [UInt8], readsAhead: Bool = true) async throws -> StoreFixture {
+    private func stored(_ bytes: [UInt8]) async throws -> StoreFixture {
         let fixture = try await StoreFixture.coded()
-        fixture.cluster.update { $0.readsAhead = readsAhead }
         try await fixture.put("k", bytes)
         return fixture
     }
@@ -41,12 +40,10 @@ import Testing
         #expect(Set(hints.map(\.node)) == Set(fixture.nodes.prefix(3)))
     }
 
-    @Test func `a short read, and a cluster that is not upgraded, get no hints`() async throws {
-        for (size, readsAhead) in [(1 << 20, true), (Self.chunk, false)] {
-            let fixture = try await stored(pattern(size), readsAhead: readsAhead)
-            #expect(try await fixture.get("k") == pattern(size))
-            #expect(hintedChunks(fixture) == 0)
-        }
+    @Test func `a short read gets no hints`() async throws {
+        let fixture = try await stored(pattern(1 << 20))
+        #expect(try await fixture.get("k") == pattern(1 << 20))
+        #expect(hintedChunks(fixture) == 0)
     }
 
     @Test(arguments: [true, false])
@@ -75,8 +72,6 @@ import Testing
 
     @Test func `a copy has the right digests, and fails if its source is corrupt`() async throws {
         let fixture = try await StoreFixture.coded()
-        #expect(try await !fixture.put("before the upgrade", [1]).head.isHashed)
-        fixture.cluster.update { $0.marksHashedHeads = true }
         let bytes = pattern(2 << 20)
         let source = try await fixture.put("k", bytes) { $0.checksum = .sha256 }
         var request = try CopyRequest(from: fixture.address("k"), to: fixture.address("c"))

@@ -84,12 +84,6 @@ import Testing
         #expect(plan.steps.isEmpty && plan.conflicts.joined().contains(text), "\(plan.conflicts)")
     }
 
-    @Test mutating func `entities need feature version 4`() throws {
-        cluster.state.featureVersion = 3
-        #expect(
-            try cluster.plan("iam: {users: [{name: b}]}").conflicts.joined().contains("version 4"))
-    }
-
     @Test(arguments: [
         ("groups: dev", "group: dev", ":4: iam.users[0]: unknown field 'group'"),
         ("groups: dev", "account: none", "'none' is not listed under users"),

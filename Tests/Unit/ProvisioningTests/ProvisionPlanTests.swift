@@ -17,7 +17,7 @@ import Testing
           - {name: own, owner: app, lifecycle: [{expire_days: 1}]}
         """
 
-    var state = ProvisionState(featureVersion: 4)
+    var state = ProvisionState()
 
     func plan(_ yaml: String = file, _ trigger: ProvisionPlan.Trigger = .command) throws
         -> ProvisionPlan
@@ -76,12 +76,11 @@ import Testing
         String(decoding: state.buckets["data"]?.documents[.policy] ?? [], as: UTF8.self)
     }
 
-    @Test mutating func `a default of SSE-KMS needs Vault, a key and feature version 4`() throws {
+    @Test mutating func `a default of SSE-KMS needs Vault and a key`() throws {
         let file = "buckets: [{name: data, encryption: {kms_key: k}}]"
         #expect(try plan(file).conflicts.joined().contains("KMS_VAULT_URL"))
-        state = ProvisionState(featureVersion: 3)
         state.kmsRules = KMSKeyRules(defaultKey: nil, ringKeys: [])
-        #expect(try plan(file).conflicts.joined().contains("feature version 4"))
+        #expect(try plan(file).conflicts.isEmpty)
         let unreferenced = try plan("buckets: [{name: data, encryption: sse-kms}]")
         #expect(unreferenced.conflicts.joined().contains("SSE_KMS_DEFAULT_KEY"))
     }
@@ -153,11 +152,5 @@ import Testing
         #expect(policy.contains(":app:") && !policy.contains("anonymous"))
         commit(try plan("users: [{name: app, grants: [{bucket: data, access: none}]}]").steps)
         #expect(policy.contains("Own") && !policy.contains("Provisioned"))
-    }
-
-    @Test mutating func `users and keys need feature version 4`() throws {
-        state.featureVersion = 3
-        #expect(try plan().conflicts.joined().contains("needs feature version 4"))
-        #expect(try plan("buckets: [{name: data, anonymous: public}]").steps.count == 1)
     }
 }

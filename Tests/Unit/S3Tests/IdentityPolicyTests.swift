@@ -252,20 +252,14 @@ struct IdentityPolicyTests: IdentityFixture {
     }
 
     @Test(arguments: [
-        ("#bob", true), ("arn:aws:iam::bob:role/r", true), ("arn:aws:iam::bob:user/a/b", true),
-        ("StringEquals aws:PrincipalAccount #bob", true),
-        ("StringEquals idp.example/realm:sub k", true),
-        ("111122223333", false), ("999999999999", false), ("arn:aws:iam::bob:user/K", false),
+        "#bob", "arn:aws:iam::bob:role/r", "arn:aws:iam::bob:user/a/b",
+        "StringEquals aws:PrincipalAccount #bob", "StringEquals idp.example/realm:sub k",
+        "111122223333", "999999999999", "arn:aws:iam::bob:user/K",
     ])
-    func `a policy that feature version 3 would evaluate differently is marked`(
-        text: String, isMarked: Bool
-    )
-        throws
-    {
+    func `a policy that names its callers is not public`(text: String) throws {
         let policy = try policy(
             .bucket("pail"),
             [text.contains(" ") ? allow("*", to("*"), when(text)) : allow("*", to(text))])
-        #expect((policy.version4Element(among: directory) != nil) == isMarked)
         #expect(!policy.isPublic)
     }
 }

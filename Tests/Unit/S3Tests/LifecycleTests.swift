@@ -83,8 +83,6 @@ import Testing
 
     @Test func aRuleWithoutAFilterSelectsAllObjects() throws {
         #expect(try expiry([Self.day])?.time == time("2027-01-17"))
-        #expect(try parse(["<Filter/>" + Self.day, Self.keep(1)]).hasRuleWithoutFilter)
-        #expect(try !parse(["<Filter/>" + Self.day, "<Prefix/>" + Self.day]).hasRuleWithoutFilter)
     }
 
     @Test func aThousandRulesRoundTrip() throws {

@@ -182,7 +182,7 @@ struct PolicyParsingTests {
         #expect(try admission(["Condition": condition]).contains(holds ? "accepted" : "no caller"))
     }
 
-    private static let version4Statements: [[String: String]] = [
+    private static let foreignStatements: [[String: String]] = [
         ["Action": #"["s3:GetObject", "s3:RestoreObject"]"#], ["Action": #""s3:*Torrent""#],
         ["Action": #""s3:PutBucketLogging""#, "Resource": #""*""#],
         ["Action": "", "NotAction": #""iam:*""#], ["Action": #""admin:*""#, "Resource": "[]"],
@@ -195,18 +195,17 @@ struct PolicyParsingTests {
         ["Condition": #"{"DateLessThan": {"aws:CurrentTime": "2030-01-31T12:00:00+0000"}}"#],
     ]
 
-    @Test(arguments: version4Statements)
-    func `a policy that feature version 3 cannot parse is marked`(changes: [String: String]) throws
+    @Test(arguments: foreignStatements)
+    func `elements that were written for AWS or MinIO are accepted`(changes: [String: String])
+        throws
     {
-        let policy = try Policy(Array(document(changes).utf8), kind: .bucket("media"))
-        #expect(policy.firstVersion4Element != nil)
+        _ = try Policy(Array(document(changes).utf8), kind: .bucket("media"))
     }
 
-    @Test func `a policy that feature version 3 can parse is not marked`() throws {
+    @Test func `the policy of mc and dates in several forms are accepted`() throws {
         let dates = #"{"DateLessThan": {"aws:CurrentTime": ["2030-01-31T12:00:00.5+01:00", 1]}}"#
         for text in [Self.mc, document(["Action": #""s3:Get*""#, "Condition": dates])] {
-            #expect(
-                try Policy(Array(text.utf8), kind: .bucket("media")).firstVersion4Element == nil)
+            _ = try Policy(Array(text.utf8), kind: .bucket("media"))
         }
     }
 

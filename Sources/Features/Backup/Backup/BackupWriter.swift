@@ -82,9 +82,7 @@ package actor BackupWriter {
             throw BackupError.source("\(file.name) was damaged in transit; try again")
         }
         if manifest.data != nil { try await copyData(manifest) }
-        if manifest.featureVersion >= FeatureVersion.upkeep {
-            try await BackupOrder.write(of: id, to: target)
-        }
+        try await BackupOrder.write(of: id, to: target)
         try await target.write("\(id)/\(ManifestFile.name)", manifestBytes)
         if manifest.data != nil || manifest.isIncremental {
             // From now on the manifest protects the packs and layers. Until now the claim had to.

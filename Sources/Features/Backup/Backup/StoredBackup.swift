@@ -75,11 +75,8 @@ package struct StoredBackup: Sendable {
 
     package var isMarkedDamaged: Bool { sizes[Self.damageMark] != nil }
 
-    /// Leaves the backups of earlier feature versions alone, whose releases would not delete it.
     package func setDamageMark(_ isDamaged: Bool) async throws {
-        guard manifest.featureVersion >= FeatureVersion.upkeep, isDamaged != isMarkedDamaged else {
-            return
-        }
+        guard isDamaged != isMarkedDamaged else { return }
         let mark: String = name(of: Self.damageMark)
         if isDamaged { try await target.write(mark, []) } else { try await target.remove(mark) }
     }

@@ -200,7 +200,7 @@ package struct BackupProducer: BackupSource {
             try await stream.reply(as: ProtoSnapshotReply.self)
         }
         guard reply.hasChunkCount == request.withChunks else {
-            throw BackupError.source("it does not list chunks: finish the upgrade")
+            throw BackupError.source("the list of chunks is not as requested")
         }
         let bytes = Int(clamping: reply.bytes)
         func copied(_ file: BackupManifest.File, _ list: BackupData.List?) -> CopiedRange {

@@ -15,7 +15,6 @@ package struct BackupScheduler: Worker, LeaseCandidate {
     let backups: BackupService
     let monitor: TargetMonitor
     let keyCheck: EncryptionKeyCheck
-    private var hasWarned = false
 
     private var records: BackupRecords { backups.records }
     private var context: any JobContext { records.context }
@@ -38,13 +37,7 @@ package struct BackupScheduler: Worker, LeaseCandidate {
         let pause = min(max(plan.intervalMilliseconds / 8, limits.lowerBound), limits.upperBound)
         while true {
             try await context.clocks.sleep(for: .milliseconds(pause))
-            guard context.follower.isFresh, keyCheck.refusal == nil else { continue }
-            let version = context.follower.state.featureVersion
-            if version >= FeatureVersion.recovery { return true }
-            if version != 1, !hasWarned {
-                hasWarned = true
-                context.logger.warning("scheduled backups cannot begin yet: finish the upgrade")
-            }
+            if context.follower.isFresh, keyCheck.refusal == nil { return true }
         }
     }
 
@@ -62,14 +55,7 @@ package struct BackupScheduler: Worker, LeaseCandidate {
         else { return nil }
         // Another gateway's backup may be the last one again by the next attempt.
         _ = schedule.newTarget(after: [producer.record])
-        if context.follower.state.featureVersion >= FeatureVersion.integrity {
-            producer.incremental = schedule.incremental
-        }
-        if schedule.withData, !producer.record.hasData {
-            context.logger.warning(
-                "the scheduled backup holds only the catalogue: finish the upgrade",
-                metadata: metadata(of: producer.id))
-        }
+        producer.incremental = schedule.incremental
         return backups.job(
             producer, by: schedule,
             leftovers: known.filter { $0.state == .failed }.compactMap { BackupID($0.id) })
@@ -91,8 +77,7 @@ package struct BackupScheduler: Worker, LeaseCandidate {
             do { try await prune(after: manifest) } catch {
                 warn("cannot prune old backups", error)
                 await backups.note(
-                    .pruneFailure(BackupProducer.shortened("\(error)")), on: manifest.id,
-                    since: FeatureVersion.integrity)
+                    .pruneFailure(BackupProducer.shortened("\(error)")), on: manifest.id)
             }
         }
         await backups.refresh()

@@ -45,18 +45,11 @@ package final class BackupService: Sendable {
         return list
     }
 
-    var hasMarkers: Bool { context.follower.state.featureVersion >= FeatureVersion.upkeep }
-
-    /// Whether every node supports complete backups.
-    var canCopyData: Bool {
-        context.follower.state.featureVersion >= FeatureVersion.interoperability
-    }
-
     /// Takes the lease for a scheduled backup.
     func begin(by schedule: BackupSchedule, after known: [ProtoBackupRecord], targetID: String?)
         async throws -> BackupProducer
     {
-        let withData: Bool = schedule.withData && canCopyData
+        let withData: Bool = schedule.withData
         let previous: String = known.last(where: \.isScheduled)?.id ?? ""
         return try await begin(
             target: "\(schedule.target.location)", targetID: targetID,
@@ -76,7 +69,7 @@ package final class BackupService: Sendable {
         let command = ProtoBeginBackup.with {
             $0.record.id = "\(id)"
             $0.record.target = target
-            $0.record.targetID = hasMarkers ? targetID ?? "" : ""
+            $0.record.targetID = targetID ?? ""
             $0.record.isScheduled = schedule != nil
             $0.record.intervalMs = schedule?.interval ?? 0
             $0.record.startedMs = now.milliseconds
@@ -137,13 +130,13 @@ package final class BackupService: Sendable {
                 "cannot read a backup back",
                 metadata: ["backup": "\(manifest.id)", "error": "\(error)"])
         }
-        await note(.readBack(failure), on: manifest.id, since: FeatureVersion.upkeep)
+        await note(.readBack(failure), on: manifest.id)
         return failure.isEmpty
     }
 
-    /// Adds to a backup's record, if the cluster's feature version has the field.
-    func note(_ change: ProtoChangeBackup.OneOf_Change, on id: BackupID, since version: Int) async {
-        guard !Task.isCancelled, context.follower.state.featureVersion >= version else { return }
+    /// Adds to a backup's record.
+    func note(_ change: ProtoChangeBackup.OneOf_Change, on id: BackupID) async {
+        guard !Task.isCancelled else { return }
         do { try await records.change("\(id)", change) } catch {
             context.logger.warning(
                 "cannot update the record of a backup", metadata: ["error": "\(error)"])
@@ -185,10 +178,7 @@ package final class BackupService: Sendable {
     /// - Returns: Whether the records were read. The status has other lines for an outage.
     @discardableResult
     package func refresh() async -> Bool {
-        let follower = context.follower
-        guard follower.isFresh, follower.state.featureVersion >= FeatureVersion.recovery else {
-            return false
-        }
+        guard context.follower.isFresh else { return false }
         var known: [ProtoBackupRecord]?
         var pinned = lastRead.withLock { $0?.pinnedBytes } ?? [:]
         do {

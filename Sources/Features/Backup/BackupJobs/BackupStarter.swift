@@ -26,7 +26,7 @@ package final class BackupStarter: Worker {
     package func start(withData: Bool?) async throws -> BackupReport {
         let (schedule, inspection) = try await inspectTarget()
         if let absence = inspection.absence { throw S3Error(.invalidRequest, absence) }
-        let withData = withData ?? (schedule.withData && backups.canCopyData)
+        let withData = withData ?? schedule.withData
         let producer = try await backups.begin(
             target: "\(schedule.target.location)", targetID: inspection.id ?? TargetMarker.newID(),
             pinMilliseconds: withData ? 0 : Self.pinMilliseconds, withData: withData, schedule: nil)
@@ -44,11 +44,9 @@ package final class BackupStarter: Worker {
             )
         }
         let marker: TargetMarker = TargetMarker(cluster: cluster, id: TargetMarker.newID())
-        if backups.hasMarkers {
-            // First, so that a target that cannot be written does not replace the recorded one.
-            do { try await marker.write(to: schedule.target) } catch let error as BackupError {
-                throw S3Error(.invalidRequest, "\(error)")
-            }
+        // First, so that a target that cannot be written does not replace the recorded one.
+        do { try await marker.write(to: schedule.target) } catch let error as BackupError {
+            throw S3Error(.invalidRequest, "\(error)")
         }
         let producer: BackupProducer = try await backups.begin(
             by: schedule, after: try await backups.records.list(), targetID: marker.id)

@@ -3,7 +3,7 @@ import Backup
 /// Ties one backup to the target that its record names.
 struct TargetIdentity: Sendable {
     let monitor: TargetMonitor
-    /// `nil` before feature version 6, and if the target could not be read when the backup began.
+    /// `nil` if the target could not be read when the backup began.
     let marker: TargetMarker?
     /// The operator has accepted the target as it is.
     var isAccepted: Bool = false

@@ -38,7 +38,6 @@ package struct RestoreRun {
     package mutating func run() async throws {
         if let name = plan.bucket { return try await fill(try await reserve(name)) }
         let records = try system.records()
-        try await requireSupport(for: records)
         let state = try await client.change(.begin(system.state.settings), of: source.id).cluster
         guard !state.isFinished else { return note("This backup was already restored here.") }
         hasBegun = true
@@ -77,17 +76,6 @@ package struct RestoreRun {
         let reply = try await client.change(.reserve(new), of: source.id)
         hasBegun = true
         return reply.buckets.filter { $0.name == new.name }
-    }
-
-    /// Without the deletions, provisioning would create deleted keys and IAM users again.
-    private func requireSupport(for records: [ProtoRestoredRecord]) async throws {
-        guard records.contains(where: { !($0.deletedAccessKey + $0.deletedEntity).isEmpty }),
-            try await client.state().featureVersion < FeatureVersion.integrity
-        else { return }
-        throw RestoreError(
-            "backup \(source.id) records deleted keys or IAM entities, which this cluster cannot "
-                + "keep before feature version \(FeatureVersion.integrity): finish the upgrade "
-                + "(`dstnode upgrade status`)")
     }
 
     private mutating func send(_ records: [ProtoRestoredRecord], from start: Int) async throws {

@@ -3,7 +3,7 @@ import Foundation
 import Messages
 import ObjectStore
 
-/// The change logs of all data ranges. Needs feature version 4.
+/// The change logs of all data ranges.
 ///
 /// A range is addressed by any bucket id in it. A consumer that is gone is reported as
 /// `ObjectStoreError.noSuchBucket`.
@@ -97,7 +97,7 @@ package struct ChangeLog: Sendable {
         return Int(try await commit(.controlConsumer(command), consumer.bucketID).deletedCount)
     }
 
-    /// Records which destination a consumer has. Needs feature version 5.
+    /// Records which destination a consumer has.
     ///
     /// - Parameter rechecks: It is another one, or has lost data, so a scan checks every replica.
     package func bind(

@@ -26,8 +26,7 @@ struct ChangeHandlers: Sendable {
     func replication(to target: TargetDefinition) throws(InvalidTarget) -> ReplicationHandler {
         let follower = context.follower
         return try ReplicationHandler(target, objects: context.objects, log: log) {
-            let state = follower.state
-            return ClusterEpoch(timeline: state.timeline, featureVersion: state.featureVersion)
+            follower.state.timeline
         }
     }
 }

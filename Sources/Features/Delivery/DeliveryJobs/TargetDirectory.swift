@@ -27,10 +27,9 @@ package final class TargetDirectory: Sendable {
         self.keys = keys
     }
 
-    /// Linearizable, with leases and health. Empty before feature version 4.
+    /// Linearizable, with leases and health.
     package func states() async throws -> [ProtoTargetState] {
         let state = follower.state
-        guard state.featureVersion >= FeatureVersion.interoperability else { return [] }
         let states = try await system.query(.listTargets(.init())).targets.targets
         copy.withLock {
             $0 = Copy(

@@ -45,12 +45,7 @@ package final class ConversionService: Worker {
 
     /// Surveys the ranges now.
     package func currentStatus() async throws -> ConversionStatus {
-        let state = context.follower.state
-        // Older coordinators do not know the queries.
-        if context.follower.isFresh, state.featureVersion < FeatureVersion.interoperability {
-            return ConversionSurvey(state: state, control: ProtoConversionControl()).status()
-        }
-        return publish(try await catalogue.synchronize())
+        publish(try await catalogue.synchronize())
     }
 
     /// The report has other lines for a catalogue that does not respond.

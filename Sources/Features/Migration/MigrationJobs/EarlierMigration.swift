@@ -39,11 +39,6 @@ struct EarlierMigration {
             notice = "The bucket was empty, so what was deleted here is copied again."
             return
         }
-        guard context.canResume else {
-            let feature = "Taking up the migration of bucket \(bucket.name) again"
-            let refusal = S3Error.needsVersion(FeatureVersion.integrity, for: feature)
-            throw MigrationFault(.permanent, refusal.message)
-        }
         notice = Self.notice(settings, mayBeIncomplete: source.store.hasPlainMarkers)
     }
 

@@ -36,9 +36,6 @@ struct MigrationContext: Sendable {
         follower.state.hold.isSet ? "the cluster is on hold: see `dstnode hold status`" : nil
     }
 
-    /// Whether the catalogue keeps what a later migration needs to take a bucket up again.
-    var canResume: Bool { follower.state.featureVersion >= FeatureVersion.integrity }
-
     func origin(of bucket: String) async throws -> ProtoMigrationOrigin {
         try await catalogue.system.query(.getBucket(.with { $0.name = bucket })).bucket
             .migrationOrigin

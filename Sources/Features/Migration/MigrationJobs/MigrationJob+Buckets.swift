@@ -50,7 +50,7 @@ extension MigrationJob {
         if existing != nil { try await adoptIfNeeded(bucket, source) }
         let origin = self.origin(of: name, applied: try await apply(settings, to: bucket))
         let known = context.follower.state.bucketsByName[name]?.migrationOrigin
-        if bucket.migration != .active || context.canResume && origin != known {
+        if bucket.migration != .active || origin != known {
             try await mark(id, .active, origin)
         }
         bucket.migration = .active
@@ -192,7 +192,7 @@ extension MigrationJob {
         _ id: BucketID, _ mark: ProtoBucketMigration, _ origin: ProtoMigrationOrigin
     ) async throws {
         var command = ProtoMarkMigrationBucket()
-        if context.canResume { command.origin = origin }
+        command.origin = origin
         (command.token, command.mark, command.bucket.id) = (journal.token, mark, id.rawValue)
         _ = try await journal.propose(.markMigrationBucket(command), tolerating: [.noSuchBucket])
     }

@@ -161,10 +161,8 @@ extension MigrationJob {
         return try await ImportService(context.objects).unreadableVersions(in: bucket)
     }
 
-    /// - Returns: `nil` while coordinators of release 0.3.0 may refuse that query from a gateway.
     private func census(of bucket: BucketID) async throws -> ProtoCensusRecord? {
-        guard context.follower.state.featureVersion >= FeatureVersion.integrity else { return nil }
-        return try await ImportService(context.objects).lastCensus(of: bucket)
+        try await ImportService(context.objects).lastCensus(of: bucket)
     }
 
     /// Adds the buckets that have appeared, and drops those that went before they were opened.

@@ -30,11 +30,6 @@ final class MigrationJournal: Sendable {
     }
 
     func count(_ delta: PassCounts, in bucket: String) {
-        var delta = delta
-        if delta.recopiedVersions > 0, context.follower.state.featureVersion < FeatureVersion.upkeep
-        {
-            delta.recopiedVersions = 0
-        }
         update { $0.count(delta, in: bucket) }
     }
 

@@ -87,10 +87,6 @@ struct MigrationPreflight: Sendable {
     private var clusterRefusals: [String] {
         let state = context.follower.state
         var refusals = [request.problem, running.conflict(with: request)].compactMap { $0 }
-        let version = FeatureVersion.interoperability
-        if state.featureVersion < version {
-            refusals.append(S3Error.needsVersion(version, for: "A migration").message)
-        }
         if request.owner != UserName.builtIn, state.users[request.owner] == nil {
             refusals.append(
                 "There is no account named \(request.owner.prefix(64).printable). Create it with "

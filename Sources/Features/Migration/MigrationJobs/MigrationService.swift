@@ -78,14 +78,6 @@ package struct MigrationService: Worker {
 
     // MARK: Status
 
-    private func state() async throws -> ProtoMigrationState {
-        // Older coordinators do not know the query.
-        guard context.follower.state.featureVersion >= FeatureVersion.interoperability else {
-            return ProtoMigrationState()
-        }
-        return try await runner.readState()
-    }
-
     private func status(of state: ProtoMigrationState) -> MigrationStatus {
         var status = MigrationStatus(state, now: context.clocks.wall)
         let nodes = context.follower.state.nodes
@@ -133,7 +125,7 @@ package struct MigrationService: Worker {
     }
 
     package func status() async throws -> MigrationStatus {
-        var status = status(of: try await state())
+        var status = status(of: try await runner.readState())
         status.add(status.state == .none ? .init() : try await context.catalogue.buckets())
         return status
     }
@@ -148,14 +140,14 @@ package struct MigrationService: Worker {
     // MARK: For the dry run and verify
 
     /// The running or last one; empty if there has been none.
-    package func current() async throws -> ProtoMigration { try await state().migration }
+    package func current() async throws -> ProtoMigration { try await runner.readState().migration }
 
     package func buckets() async throws -> [ProtoMigrationBucket] {
         try await rows().filter { $0.name != TakeoverRecord.systemRow }
     }
 
     private func rows() async throws -> [ProtoMigrationBucket] {
-        try await state().bucketCount == 0 ? [] : context.catalogue.buckets().buckets
+        try await runner.readState().bucketCount == 0 ? [] : context.catalogue.buckets().buckets
     }
 
     package func appliedSettings(of bucket: String) async throws -> Data {
@@ -304,7 +296,7 @@ package struct MigrationService: Worker {
 
     private func wait(until isDone: (ProtoMigrationState) -> Bool) async throws {
         let start = context.clocks.monotonic.milliseconds
-        while try await !isDone(state()) {
+        while try await !isDone(runner.readState()) {
             let elapsed = context.clocks.monotonic.milliseconds - start
             if elapsed >= Self.waitMilliseconds { return }
             try await context.clocks.sleep(for: .milliseconds(min(20 + elapsed / 8, 250)))

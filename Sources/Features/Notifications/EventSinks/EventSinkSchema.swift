@@ -14,9 +14,6 @@ package struct EventSinkSchema: Sendable {
         }
     }
 
-    /// Options that gateways know since feature version 6.
-    package static let minIOOptions: [String] = ["jetstream", "list", "hash"]
-
     /// The form of the URL.
     package let url: String
     package let options: [Field]

@@ -6,7 +6,7 @@ struct DestinationOptions: Codable, Equatable, Sendable {
     var kmsKeyID: String?
     /// `nil`: the version's own, unless ``isStandard``.
     var storageClass: String?
-    /// A rule names `STANDARD`. Release 0.3.0 would refuse that in ``storageClass``.
+    /// A rule names `STANDARD`.
     var isStandard: Bool?
 
     init() {}

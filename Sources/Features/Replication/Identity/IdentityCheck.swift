@@ -23,11 +23,10 @@ struct IdentityCheck {
     let source: SourceBucket
     let facts: DestinationFacts
     let destination: any ReplicationDestination
-    let cluster: ClusterEpoch
+    /// Of this cluster. It rises when the catalogue is recovered from a backup.
+    let timeline: UInt64
 
-    /// - Throws: ``ReplicationError/refused(_:)`` if replicas are lost and no scan can begin.
     func run(on occasion: Occasion) async throws {
-        guard cluster.bindsDestinations || occasion == .wait else { return }
         // Acknowledgements are not announced, so the caller's copy may be old.
         let address = source.consumer.address
         let all = try await source.log.consumers(of: address.bucketID)
@@ -36,15 +35,11 @@ struct IdentityCheck {
         else { return }
         let stored = progress.binding
         var binding = stored
-        (binding.place, binding.timeline) = (facts.identity, max(stored.timeline, cluster.timeline))
+        (binding.place, binding.timeline) = (facts.identity, max(stored.timeline, timeline))
         binding.placeTimeline = facts.timeline ?? stored.placeTimeline
         var isLost = Self.isReplaced(stored, by: binding)
-        // At a dstorage destination each such probe is a write, and one of release 0.3.0 would get
-        // back what its clients have deleted.
-        let shouldProbe =
-            facts.store != .dstorage
-            || (occasion != .idle && (facts.timeline != nil || stored.place.isEmpty))
-        if !isLost, shouldProbe {
+        // At a dstorage destination each such probe is a write.
+        if !isLost, facts.store != .dstorage || occasion != .idle {
             let found = try await examine(progress, on: occasion)
             isLost = found.isLost
             if let witness = found.present, occasion != .delivery || !stored.hasAnchor {
@@ -52,11 +47,6 @@ struct IdentityCheck {
                     ($0.key, $0.version) = (witness.key.data, witness.id.data)
                 }
             }
-        }
-        guard cluster.bindsDestinations else {
-            guard isLost else { return }
-            throw ReplicationError.refused(
-                "it lacks versions that were sent to it: run `dstnode replication resync`")
         }
         guard isLost || binding != stored else { return }
         try await source.log.bind(address, to: binding, rechecks: isLost)
@@ -137,17 +127,5 @@ struct IdentityCheck {
             return .excused
         }
         return presence
-    }
-}
-
-/// What replication needs to know of its own cluster.
-package struct ClusterEpoch: Sendable {
-    /// It rises when the catalogue is recovered from a backup.
-    let timeline: UInt64
-    let bindsDestinations: Bool
-
-    package init(timeline: UInt64, featureVersion: Int) {
-        self.timeline = timeline
-        bindsDestinations = featureVersion >= FeatureVersion.integrity
     }
 }

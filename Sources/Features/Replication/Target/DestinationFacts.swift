@@ -12,7 +12,7 @@ struct DestinationFacts: Sendable {
     let keys: KeySpace
     /// Changes with the bucket of a dstorage, and with the URL of another store.
     let identity: String
-    /// Only a dstorage with feature version 5 reports it.
+    /// Only a dstorage reports it.
     let timeline: String?
 
     /// - Throws: ``ReplicationError/failed(_:)`` if the bucket cannot take replicas.
@@ -40,8 +40,10 @@ struct DestinationFacts: Sendable {
             ?? Hex.encode(Digest.of(url.utf8, .sha256).prefix(16))
         timeline = response.headers[ReplicaProtocol.timelineHeader].map { String($0.prefix(64)) }
         switch (response.headers[ReplicaProtocol.versionHeader], connection.settings.dialect) {
-        case ("0", _):
-            throw ReplicationError.failed("the target is a dstorage whose upgrade has not finished")
+        case (.some, _) where timeline == nil:
+            throw ReplicationError.failed(
+                "the target is a dstorage of a release before 0.4.0, or has not finalized that "
+                    + "upgrade: upgrade it")
         // Whatever the option says: it would send ordinary writes back to this site.
         case (.some, _): store = .dstorage
         case (nil, .minio): store = .minIO
@@ -64,9 +66,6 @@ struct DestinationFacts: Sendable {
             throw .failed("the destination is the source bucket itself")
         }
         guard store == .dstorage, let name = options.storageClass else { return }
-        guard timeline != nil else {
-            throw .failed("the target is a dstorage, whose only storage class is STANDARD")
-        }
         guard StorageClass(rawValue: name) != nil else {
             throw .failed("the target is a dstorage, which has no storage class \(name.printable)")
         }

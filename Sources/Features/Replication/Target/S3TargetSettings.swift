@@ -19,7 +19,6 @@ package struct S3TargetSettings: Sendable {
         ("keys", "auto (default), or exact for a store that keeps any two keys apart."),
         (tagsOption, "send (default), or omit for a store without tags, such as Backblaze B2."),
     ]
-    /// Since feature version 5.
     package static let tagsOption = "tags"
     /// Both are required.
     package static let secrets = ["access-key", "secret-key"]

@@ -44,7 +44,6 @@ extension AccessStore {
     package func changeIAM(
         of account: String, for client: QueueClient, plan: (IAMDirectory) async throws -> IAMChange
     ) async throws {
-        try await require("IAM", version: FeatureVersion.interoperability)
         let clocks = loader.system.clocks
         let deadline = clocks.monotonic.milliseconds + AccessLimits.iamChangeMilliseconds
         let revision = try await accountLocks.withLock(of: account, for: client) {

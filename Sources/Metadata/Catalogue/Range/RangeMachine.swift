@@ -16,13 +16,6 @@ struct RangeMachine: StoreMachine {
         "consumer_documents", "replication_history", "deleted_versions", "removed",
     ]
 
-    /// Schema version 1 had no table of referenced chunks.
-    func upgrade(from version: Int64, _ connection: SQLiteConnection) throws(SQLiteError) -> Bool {
-        guard version == 1 else { return false }
-        try ReferencedChunks(connection: connection).createFromRows()
-        return true
-    }
-
     func execute(_ payload: [UInt8], in writer: StoreWriter) throws(SQLiteError) -> [UInt8] {
         guard let command = try? ProtoRangeCommand(serializedBytes: payload),
             command.id.count == CommandID.byteCount, let kind = command.kind,

@@ -194,9 +194,9 @@ extension RangeReader {
 extension SQLiteConnection {
     /// Whether the tables of feature version 3 exist. They are never dropped, so `true` is cached.
     func hasVersions() throws(SQLiteError) -> Bool {
-        if knownRules < FeatureVersion.recovery {
-            knownRules = try Registers.read(.featureVersion, on: self)
+        if knownFeatureVersion < FeatureVersion.recovery {
+            knownFeatureVersion = try Registers.read(.featureVersion, on: self)
         }
-        return knownRules >= FeatureVersion.recovery
+        return knownFeatureVersion >= FeatureVersion.recovery
     }
 }

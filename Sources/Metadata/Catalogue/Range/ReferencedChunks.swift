@@ -49,28 +49,4 @@ struct ReferencedChunks {
         defer { row.reset() }
         return try row.step()
     }
-
-    /// Creates the table in a file that has none, from all chunks that its rows reference.
-    func createFromRows() throws(SQLiteError) {
-        try connection.execute(RangeSchema.referencedChunksTable)
-        let bodies = try connection.prepare(
-            """
-            SELECT coalesce(heads.body, bodies.body) FROM heads
-            LEFT JOIN bodies ON bodies.row = heads.body_row WHERE heads.kind = 2
-            UNION ALL SELECT body FROM parts WHERE kind = 2
-            """)
-        while try bodies.step() {
-            var chunks: [UInt8] = []
-            try PartChunks.append(bodies.bytes(0), to: &chunks)
-            try addAll(chunks)
-        }
-        let garbage = try connection.prepare("SELECT chunks FROM garbage WHERE chunks IS NOT NULL")
-        while try garbage.step() { try addAll(garbage.bytes(0)) }
-    }
-
-    private func addAll(_ chunks: [UInt8]) throws(SQLiteError) {
-        for start in stride(from: 0, to: chunks.count, by: ChunkID.byteCount) {
-            try add(Self.key(chunks[start..<min(start + ChunkID.byteCount, chunks.count)]))
-        }
-    }
 }

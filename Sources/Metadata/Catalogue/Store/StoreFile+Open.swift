@@ -32,8 +32,6 @@ extension StoreFile {
             connection.disableAutoCheckpoints()
             if isNew {
                 try StoreSchema.create(on: connection, machine: machine, identity: identity)
-            } else {
-                try StoreSchema.upgrade(connection, path: path, machine: machine)
             }
             // A new file or a snapshot had a rollback journal until now. If a power cut brought
             // that journal back, it would be replayed over the pages of a later checkpoint.

@@ -9,10 +9,6 @@ protocol StoreMachine: Sendable {
     var applicationID: Int64 { get }
     /// Of the tables below. Another version in a file is refused.
     var schemaVersion: Int64 { get }
-    /// Brings the tables of an older version up to date, within a transaction.
-    ///
-    /// - Returns: `false` for a version that it does not know; then nothing was changed.
-    func upgrade(from version: Int64, _ connection: SQLiteConnection) throws(SQLiteError) -> Bool
     var schema: [String] { get }
     /// The feature versions that the binary supports. A store, a snapshot or an entry with a newer
     /// one is refused.
@@ -27,12 +23,6 @@ protocol StoreMachine: Sendable {
     func execute(_ payload: [UInt8], in writer: StoreWriter) throws(SQLiteError) -> [UInt8]
 
     func runQuery(_ query: [UInt8], on connection: SQLiteConnection) throws(SQLiteError) -> [UInt8]
-}
-
-extension StoreMachine {
-    func upgrade(from version: Int64, _ connection: SQLiteConnection) throws(SQLiteError) -> Bool {
-        false
-    }
 }
 
 /// The one connection that writes, and what it keeps in memory.

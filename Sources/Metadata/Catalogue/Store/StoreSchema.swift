@@ -1,7 +1,7 @@
 import SQLite
 
-/// Creates, verifies and upgrades a store's file: the tables that every store has, and the fields
-/// that identify its kind and range.
+/// Creates and verifies a store's file: the tables that every store has, and the fields that
+/// identify its kind and range.
 enum StoreSchema {
     static let pageBytes = SQLiteConnection.pageBytes
 
@@ -51,7 +51,7 @@ enum StoreSchema {
                     path: path, detail: "the file was not written by this kind of store")
             }
             let version = try connection.integer("PRAGMA user_version") ?? 0
-            guard (1...machine.schemaVersion).contains(version) else {
+            guard version == machine.schemaVersion else {
                 throw CatalogueError.unknownSchema(
                     path: path, found: Int(version), known: Int(machine.schemaVersion))
             }
@@ -71,22 +71,6 @@ enum StoreSchema {
                     path: path, found: featureVersion, known: machine.supportedVersions.newest)
             }
         }
-    }
-
-    /// Brings the tables of an older version up to date: all of it, or nothing.
-    static func upgrade(
-        _ connection: SQLiteConnection, path: String, machine: any StoreMachine
-    ) throws {
-        let version = try connection.integer("PRAGMA user_version") ?? 0
-        guard version < machine.schemaVersion else { return }
-        try connection.execute("BEGIN IMMEDIATE")
-        guard try machine.upgrade(from: version, connection) else {
-            try connection.execute("ROLLBACK")
-            throw CatalogueError.unknownSchema(
-                path: path, found: Int(version), known: Int(machine.schemaVersion))
-        }
-        try connection.execute("PRAGMA user_version = \(machine.schemaVersion)")
-        try connection.execute("COMMIT")
     }
 
     private static func checkIntegrity(

@@ -12,13 +12,6 @@ struct SystemMachine: StoreMachine {
     var supportedVersions = SupportedFeatureVersions.current
     let largeTables: Set<String> = ["commands", "documents", "iam", "revocations"]
 
-    /// Version 1 had no join tokens.
-    func upgrade(from version: Int64, _ connection: SQLiteConnection) throws(SQLiteError) -> Bool {
-        guard version == 1 else { return false }
-        try connection.execute(SystemSchema.joinTokens)
-        return true
-    }
-
     func execute(_ payload: [UInt8], in writer: StoreWriter) throws(SQLiteError) -> [UInt8] {
         let change = SystemChange(writer: writer, time: 0)
         guard let command = try? ProtoSystemCommand(serializedBytes: payload),

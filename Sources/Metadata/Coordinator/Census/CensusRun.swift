@@ -89,8 +89,7 @@ struct CensusRun {
             // A checkpoint does not store pending clearances, so none is saved while there are any.
             guard next != nil, clearances.isEmpty,
                 context.clocks.monotonic.milliseconds >= savedAt.milliseconds
-                    + CensusLimits.checkpointMilliseconds,
-                context.consensus.featureVersion(of: range) >= FeatureVersion.integrity
+                    + CensusLimits.checkpointMilliseconds
             else { continue }
             updateTotals()
             _ = try await propose(

@@ -20,12 +20,7 @@ final class CensusService: Sendable {
         self.intervalMilliseconds = intervalMilliseconds
     }
 
-    /// The data ranges whose feature version supports a census.
-    private var ranges: [RangeID] {
-        context.consensus.ranges.filter {
-            $0 != .system && context.consensus.featureVersion(of: $0) >= FeatureVersion.recovery
-        }
-    }
+    private var ranges: [RangeID] { context.consensus.ranges.filter { $0 != .system } }
 
     /// For metrics; empty until all ranges have been read.
     var totals: [ProtoCensusStatus] {

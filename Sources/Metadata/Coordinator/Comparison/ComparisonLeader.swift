@@ -52,10 +52,9 @@ struct ComparisonLeader: Sendable {
     }
 
     private func isRoundDue(_ range: RangeID) -> Bool {
-        guard context.consensus.isLeader(range),
-            context.consensus.featureVersion(of: range) >= FeatureVersion.recovery,
-            let schedule = schedule(of: range)
-        else { return false }
+        guard context.consensus.isLeader(range), let schedule = schedule(of: range) else {
+            return false
+        }
         guard let last = lastRounds[range] else { return true }
         let isIdle =
             schedule.reason(members: [], replies: [:]) == nil && schedule.last.differing.isEmpty

@@ -19,6 +19,7 @@ extension RaftHost: Consensus {
     ) {
         guard let handle = handles[range] else { return done(.noSuchRange) }
         var command = command
+        // Below that version, a replica may run a release that would ignore the time.
         if range != .system, !command.isEmpty,
             handle.store.featureVersion >= FeatureVersion.recovery
         {

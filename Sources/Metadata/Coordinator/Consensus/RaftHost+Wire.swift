@@ -204,14 +204,9 @@ package struct WireRaftTransport: RaftTransport {
 
     package func snapshotOffset(_ header: ByteBuffer, on node: NodeID) async throws -> Int {
         let request = try ProtoRaftSnapshot(serializedBytes: Array(buffer: header))
-        do {
-            let reply: ProtoRaftSnapshotReply = try await pool.call(
-                .raftResume, to: node, request, deadline: pool.now + Self.resumeDeadline)
-            return Int(clamping: reply.offset)
-            // The receiver's version cannot resume transfers, so start from the beginning.
-        } catch .remote(let failure) where failure.code == .unknownMethod {
-            return 0
-        }
+        let reply: ProtoRaftSnapshotReply = try await pool.call(
+            .raftResume, to: node, request, deadline: pool.now + Self.resumeDeadline)
+        return Int(clamping: reply.offset)
     }
 
     package func sendSnapshot(

@@ -17,7 +17,7 @@ struct UsageWorker: Sendable {
     ///
     /// - Returns: 1 if a page was counted, otherwise 0.
     func round(_ range: RangeID, _ progress: inout Progress) async throws -> Int {
-        guard progress != .done, consensus.featureVersion(of: range) >= FeatureVersion.recovery,
+        guard progress != .done,
             case .usage(let usage) = try await consensus.queryAsLeader(
                 range, .with { $0.usage = .init() })?
                 .kind

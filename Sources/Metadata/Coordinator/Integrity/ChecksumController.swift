@@ -4,9 +4,9 @@ import Logging
 import SQLite
 import Synchronization
 
-/// Rewrites this coordinator's catalogue replicas with page checksums, one range at a time, once
-/// the feature version rules out that an older release opens them. A replica is first compared with
-/// the other replicas, because existing damage would otherwise get a valid checksum.
+/// Rewrites this coordinator's catalogue replicas with page checksums, one range at a time. A
+/// replica is first compared with the other replicas, because existing damage would otherwise get a
+/// valid checksum.
 final class ChecksumController: Sendable {
     private static let tick: Duration = .milliseconds(250)
     private static let retryPause: Duration = .seconds(30)
@@ -48,8 +48,7 @@ final class ChecksumController: Sendable {
             var hasFailed: Bool = false
             for range in context.consensus.ranges {
                 guard let store = context.consensus.store(of: range) as? SQLiteStore,
-                    !store.hasChecksums, store.featureVersion >= FeatureVersion.integrity,
-                    let status = records[range]
+                    !store.hasChecksums, let status = records[range]
                 else {
                     waiting[range] = nil
                     blockers.withLock { $0[range] = nil }

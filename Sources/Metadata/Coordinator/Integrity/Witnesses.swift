@@ -29,7 +29,6 @@ enum Unconfirmed: String, Error, CustomStringConvertible {
     case unchecked = "the only catalogue replica has yet to pass an integrity check"
     case disputed = "no other catalogue replica gives the same answer"
     case unreachable = "no other catalogue replica has confirmed the answer"
-    case outdated = "the other coordinators run an older release, which confirms no deletion"
 
     var description: String { rawValue }
 }
@@ -94,9 +93,7 @@ struct Witnesses: Witnessing {
         return reply
     }
 
-    /// Whether the chunk of a refused write is confirmed as unreferenced (`RefusedWrite`). If the
-    /// other coordinators are too old to be witnesses, the result is `true`: their release does not
-    /// confirm refusals either.
+    /// Whether the chunk of a refused write is confirmed as unreferenced (`RefusedWrite`).
     private func isUnreferenced(_ chunk: Data, in range: RangeID) async -> Bool {
         do {
             let query: Data = try ProtoRangeQuery.with {
@@ -112,7 +109,7 @@ struct Witnesses: Witnessing {
             _ = try await confirm(query, of: range, heedsHold: false, agrees: agrees)
             return true
         } catch {
-            return error as? Unconfirmed == .outdated
+            return false
         }
     }
 
@@ -137,7 +134,11 @@ struct Witnesses: Witnessing {
         await consensus.announceCommit(of: range)
         var failure: Unconfirmed = .unreachable
         for node in others {
-            guard let reply = await requestConfirmation(node, request, &failure) else { continue }
+            let deadline = consensus.commitDeadline(Self.timeout)
+            guard
+                let reply: ProtoDigestReply = try? await context.pool.call(
+                    .digest, to: node, request, deadline: deadline)
+            else { continue }
             if heedsHold, reply.isOnHold { continue }
             if try agrees(reply.response) { return reply.response }
             failure = .disputed
@@ -152,22 +153,5 @@ struct Witnesses: Witnessing {
         guard voters.isEmpty, failure != .disputed else { throw failure }
         if !store.hasChecksums { try await checks.requireRecentPass(of: range) }
         return nil
-    }
-
-    /// - Parameter failure: Set to `outdated` if the node's release does not know the request.
-    private func requestConfirmation(
-        _ node: NodeID, _ request: ProtoDigestRequest, _ failure: inout Unconfirmed
-    ) async -> ProtoDigestReply? {
-        do {
-            return try await context.pool.call(
-                .digest, to: node, request, deadline: consensus.commitDeadline(Self.timeout))
-        } catch {
-            if case .remote(let remote) = error, failure == .unreachable,
-                remote.code == .badRequest || remote.code == .unknownMethod
-            {
-                failure = .outdated
-            }
-            return nil
-        }
     }
 }

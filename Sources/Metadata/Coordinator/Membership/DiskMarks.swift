@@ -35,16 +35,13 @@ actor DiskMarks {
         return highest
     }
 
-    /// Stores the marks that have risen, so that the next leader has them. Before feature version 3
-    /// the catalogue cannot store them, and they stay in memory only.
+    /// Stores the marks that have risen, so that the next leader has them.
     func flush() async {
         let consensus = context.consensus
         let known = context.mirror.state.nodes
         marks = marks.filter { known[$0.key] != nil }
         let risen = marks.filter { $0.value.value > $0.value.stored }.mapValues(\.value)
-        guard !risen.isEmpty, consensus.isLeader(.system),
-            consensus.featureVersion(of: .system) >= FeatureVersion.recovery
-        else { return }
+        guard !risen.isEmpty, consensus.isLeader(.system) else { return }
         let result = await SystemProposal.propose(consensus, context.clocks, context.logger) {
             $0.raiseDiskMarks.marks = risen.sorted { $0.key < $1.key }.map { node, value in
                 .with { ($0.node, $0.mark) = (node.data, value) }

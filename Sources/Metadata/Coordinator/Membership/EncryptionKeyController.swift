@@ -44,10 +44,7 @@ actor EncryptionKeyController {
     /// Merges a storage node's copy of the key ring into the catalogue's. A failure needs no retry
     /// here: the node sends its copy with each heartbeat until the cluster has the keys.
     func include(_ copy: ProtoWrappedKeyRing, from node: NodeID) async {
-        guard !isProposing,
-            context.consensus.featureVersion(of: .system) >= FeatureVersion.recovery,
-            let ring = context.mirror.state.keyRing.including(copy)
-        else { return }
+        guard !isProposing, let ring = context.mirror.state.keyRing.including(copy) else { return }
         isProposing = true
         defer { isProposing = false }
         let result = await SystemProposal.propose(context.consensus, context.clocks, context.logger)

@@ -45,7 +45,7 @@ final class HeartbeatService: Sendable {
         let mark =
             peer.role == .storage ? try await diskMarks.raise(peer.node, to: request.diskMark) : 0
         // The node reports this problem itself, but only after it has received the response.
-        if request.diskMark < mark, request.process != 0 {
+        if request.diskMark < mark {
             request.problems.insert("its disk is an older copy: copies may be missing", at: 0)
         }
         var reply = try await nodes.handleHeartbeat(request, from: peer)
@@ -115,11 +115,8 @@ final class HeartbeatService: Sendable {
     }
 
     /// Requests a census: a check that every referenced chunk is on its replica nodes. Returns
-    /// whether the request was committed, which is impossible before feature version 3.
+    /// whether the request was committed.
     private func requestCensus() async -> Bool {
-        guard context.consensus.featureVersion(of: .system) >= FeatureVersion.recovery else {
-            return false
-        }
         let result = await SystemProposal.propose(context.consensus, context.clocks, context.logger)
         {
             $0.requestCensus = ProtoRequestCensus()

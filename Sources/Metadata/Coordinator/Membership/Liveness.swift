@@ -39,10 +39,8 @@ package struct Liveness: Equatable, Sendable {
         package var pressure: ProtoSpacePressure = .none
         /// Coordinators only: the undo history has chunks to give up for space.
         package var canEvictChunks: Bool = false
-        /// The heartbeat's timestamp minus the leader's clock on arrival; `nil` if the node runs
-        /// release 0.1.0.
+        /// The heartbeat's timestamp minus the leader's clock on arrival; `nil` without a timestamp.
         package var clockOffsetMilliseconds: Int64?
-        /// 0 if the node runs release 0.1.0.
         package var uptimeMilliseconds: UInt64 = 0
         /// The version of the cluster map that the node uses.
         package var epoch: UInt64
@@ -51,7 +49,7 @@ package struct Liveness: Equatable, Sendable {
         package var notes: [String] = []
         /// The kinds of `problems`; empty if the node runs release 0.5.0.
         package var typedProblems: [ProtoNodeProblem] = []
-        /// Storage nodes only; `nil` if the node runs a release before 0.3.0.
+        /// Storage nodes only; `nil` while the store is not open.
         package var fileSystemFreeBytes: UInt64?
         package var sizeMix = SizeMix()
 

@@ -75,6 +75,25 @@ actor NodeController {
         }
     }
 
+    /// The nodes that are not known to be down or stopped. That includes a node whose first heartbeat
+    /// this leader still awaits.
+    var running: [ClusterState.Node] {
+        mirror.state.nodes.values.filter { node in
+            guard node.membership != .left else { return false }
+            guard let state = liveness.entries[node.id]?.state else {
+                return node.membership != .lost
+            }
+            return state == .up || state == .suspect
+        }
+    }
+
+    /// What the cluster waits for while it is below the floor; otherwise `nil`.
+    var floorProblem: String? {
+        let active = consensus.featureVersion(of: .system)
+        return active < FeatureVersion.floor
+            ? FeatureFloor.problem(at: active, running: running) : nil
+    }
+
     /// Whether some node that is up is halfway to becoming suspect.
     var hasLateHeartbeat: Bool {
         let now = clocks.monotonic.milliseconds
@@ -148,9 +167,8 @@ actor NodeController {
     private func report(in request: ProtoHeartbeatRequest, of role: NodeRole) -> Liveness.Report {
         var report = Liveness.Report(request)
         report.uptimeMilliseconds = request.uptimeMs
-        if request.timeMs > 0 {
-            report.clockOffsetMilliseconds = request.timeMs - max(0, clocks.wall.milliseconds)
-        }
+        report.clockOffsetMilliseconds =
+            request.timeMs > 0 ? request.timeMs - max(0, clocks.wall.milliseconds) : nil
         if role == .storage { report.pressure = ProtoSpacePressure(storage: DiskUse(report)) }
         guard role == .coordinator else { return report }
         report.repairDelayMilliseconds = request.repairDelayMs
@@ -292,7 +310,7 @@ actor NodeController {
     /// - Returns: Why the cluster refuses the node. `nil` on success, and also if the outcome is
     ///   unknown: the next heartbeat then tries again.
     private func put(_ node: ClusterState.Node, _ message: ProtoNode) async -> String? {
-        // The catalogue checks these lengths only from feature version 4 on.
+        // Below feature version 4, the catalogue would store any length.
         guard max(node.machine.utf8.count, node.disk.utf8.count) <= CatalogueLimits.textBytesMax
         else {
             return "the machine name or the DATA_PATHS entry of \(node.name) is longer than "
@@ -397,6 +415,7 @@ actor NodeController {
         tickedAt = now
         liveness.tick(now: now)
         if liveness.version != before { changed.raise() }
+        guard consensus.featureVersion(of: .system) >= FeatureVersion.floor else { return }
         await applyRepairDelaySetting()
         await applyUndoWindowSetting()
         await markLost(now: now)

@@ -18,7 +18,6 @@ struct ProcessLedger: Sendable {
     }
 
     struct Process: Hashable, Sendable {
-        /// 0 if the node runs release 0.1.0, which also sends no uptime.
         var id: UInt64
         var address: String
     }
@@ -121,8 +120,7 @@ struct ProcessLedger: Sendable {
         }
         let overlap = owner.lastAt - (sender.firstAt ?? now)
         guard overlap >= Self.overlapMilliseconds, !owner.isLeaving else { return .wait }
-        // A process with id 0 sends no uptime, so its start time is unknown.
-        let isOlder = sender.startedAt < owner.startedAt && owner.process.id != 0
+        let isOlder = sender.startedAt < owner.startedAt
         // The original was unreachable for a moment, and a clone took its place.
         if isOlder, now - owner.startedAt < Self.establishedMilliseconds {
             return .accept(isNew: true)

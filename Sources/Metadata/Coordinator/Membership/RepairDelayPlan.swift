@@ -33,11 +33,10 @@ package struct RepairDelayPlan: Sendable {
     }
 
     /// The coordinators' `REPAIR_DELAY`, if all live ones have the same and it has not been applied
-    /// yet. Always `nil` before feature version 3, when the cluster keeps its current delay.
+    /// yet.
     package static func newSetting(
         in state: ClusterState, _ liveness: [NodeID: Liveness.Entry]
     ) -> Int64? {
-        guard state.featureVersion >= FeatureVersion.recovery else { return nil }
         let members = state.nodes.values.filter { $0.role == .coordinator && $0.isMember }
         let settings = Set(
             members.compactMap { node -> Int64? in

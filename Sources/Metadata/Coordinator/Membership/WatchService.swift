@@ -70,6 +70,16 @@ final class WatchService: Sendable {
         let generation = changed.generation
         guard consensus.isLeader(.system) else { return await notLeader() }
         if request.barrier > 0 { return await barrier(request.barrier, call) }
+        // A new cluster reaches the floor within moments, so its watches wait for that.
+        let end =
+            clocks.monotonic.milliseconds
+            + UInt64(min(request.waitMs, ClusterViewLimits.watchWaitMilliseconds))
+        while consensus.featureVersion(of: .system) == 1, !call.isOver,
+            clocks.monotonic.milliseconds < end
+        {
+            await changed.wait(
+                past: changed.generation, atMost: .milliseconds(100), on: call.eventLoop)
+        }
         if call.peer.role == .gateway {
             let now = clocks.monotonic
             gateways.withLock { $0.record(call.peer.node, revision: request.revision, at: now) }
@@ -103,8 +113,8 @@ final class WatchService: Sendable {
                 // Storage nodes are many, and use no other node's usage. Each gets only the states
                 // that have changed, if it has the others.
                 let hasOthers =
-                    call.peer.role == .storage && request.featureVersion >= FeatureVersion.upkeep
-                    && request.leaderTerm == liveness.term && !changes.value.isFull
+                    call.peer.role == .storage && request.leaderTerm == liveness.term
+                    && !changes.value.isFull
                     && request.livenessVersion < liveness.version
                 let known = hasOthers ? request.livenessVersion : 0
                 reply.liveness = liveness.entries.compactMap {
@@ -160,7 +170,8 @@ final class WatchService: Sendable {
     }
 
     /// - Returns: The caller's next mark; `nil` for a coordinator.
-    /// - Throws: If the caller's binary is too old, or it has seen a newer catalogue.
+    /// - Throws: If the caller's binary is too old, it has seen a newer catalogue, or the cluster is
+    ///   below the floor.
     private func admit(
         _ request: ProtoWatchRequest, from role: NodeRole, to changes: ProtoChanges
     ) async throws -> ProtoCatalogueMark? {
@@ -170,7 +181,13 @@ final class WatchService: Sendable {
         if let refusal = nodes.refusal(ofVersion: version) {
             throw WireFailure(.forbidden, refusal)
         }
-        return role == .coordinator ? nil : try await review(request.seen, changes)
+        let mark = role == .coordinator ? nil : try await review(request.seen, changes)
+        // After the review, which must detect a rollback at once. The refusal also stops the nodes of
+        // older releases, which would accept the state, and tells them what to do.
+        guard changes.featureVersion >= FeatureVersion.floor else {
+            throw WireFailure(.forbidden, await nodes.floorProblem ?? "the leader is starting")
+        }
+        return mark
     }
 
     /// Waits until each gateway has either applied `revision` or stopped serving because its view

@@ -13,14 +13,11 @@ import Placement
 enum InitialErasurePlan {
     static let quietMilliseconds: Int64 = 600_000
 
-    /// - Returns: `nil` if there is nothing to change yet. Erasure coding needs feature version 4,
-    ///   so the setting stays pending until then.
+    /// - Returns: `nil` if there is nothing to change yet.
     static func command(
         _ state: ClusterState, up: Set<NodeID>, now: WallTime
     ) -> ProtoSetErasureCoding? {
-        guard let setting = state.pendingErasureSetting,
-            state.featureVersion >= FeatureVersion.interoperability
-        else { return nil }
+        guard let setting = state.pendingErasureSetting else { return nil }
         if case .profile(let profile) = setting {
             return state.topology.refusal(of: profile) == nil ? set(profile, isFinal: true) : nil
         }

@@ -328,7 +328,7 @@ struct PartitionMover: Sendable {
                 """,
                 metadata: [
                     "partition": "\(pull.partition)",
-                    "count": "\(max(UInt64(reply.failed.count), reply.failedCount))",
+                    "count": "\(reply.failedCount)",
                     "chunks": "\(reply.failed.compactMap { ChunkID(bytes: $0) })",
                 ])
             return .incomplete

@@ -54,7 +54,7 @@ package struct CatalogueRebuild: Sendable {
         /// The number by which nodes refuse the old, lower-numbered coordinators. It is also the
         /// new timeline, the id of the history that continues from the staged catalogue.
         package var incarnation: UInt64
-        /// Whether the rebuild had to raise the feature version to `FeatureVersion.recovery`.
+        /// Whether the rebuild had to raise the feature version to `FeatureVersion.floor`.
         package var finalizedUpgrade: Bool
     }
 
@@ -142,7 +142,7 @@ package struct CatalogueRebuild: Sendable {
         try directory.commit(as: NodeIdentity(node: me.node, cluster: cluster, role: .coordinator))
         return Outcome(
             node: me.node, cluster: cluster, incarnation: incarnation,
-            finalizedUpgrade: state.featureVersion < FeatureVersion.recovery)
+            finalizedUpgrade: state.featureVersion < FeatureVersion.floor)
     }
 
     // MARK: Steps

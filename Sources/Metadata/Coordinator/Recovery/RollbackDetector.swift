@@ -23,7 +23,7 @@ actor RollbackDetector {
     private let mirror: SystemMirror
     /// Handles this node's own part of a comparison, without a network call.
     private let local: MarkCompareService
-    private let upgrade: UpgradeController
+    private let nodes: NodeController
     private let pool: WirePool
     private let clocks: any Clocks
     private let logger: Logger
@@ -45,14 +45,14 @@ actor RollbackDetector {
 
     init(
         me: NodeID, consensus: any Consensus, history: any LogHistory, mirror: SystemMirror,
-        upgrade: UpgradeController, pool: WirePool, clocks: any Clocks, logger: Logger
+        nodes: NodeController, pool: WirePool, clocks: any Clocks, logger: Logger
     ) {
         self.me = me
         self.consensus = consensus
         self.history = history
         self.mirror = mirror
         self.local = MarkCompareService(consensus: consensus, history: history, mirror: mirror)
-        self.upgrade = upgrade
+        self.nodes = nodes
         self.pool = pool
         self.clocks = clocks
         self.logger = logger
@@ -135,8 +135,7 @@ actor RollbackDetector {
             return "the cluster is not waiting for a decision about an older catalogue"
         }
         return await beginTimeline(
-            after: suspectMark, removing: finding.newerNodes.union(finding.unresponsive),
-            isForced: true)
+            after: suspectMark, removing: finding.newerNodes.union(finding.unresponsive))
     }
 
     /// Asks the coordinators which of them have the mark's entries. Begins a new timeline if none
@@ -160,7 +159,7 @@ actor RollbackDetector {
         let before = refusalReason
         finding = found
         if found.newerNodes.isEmpty, found.unresponsive.isEmpty {
-            timelineBlocker = await beginTimeline(after: mark, removing: [], isForced: false)
+            timelineBlocker = await beginTimeline(after: mark, removing: [])
         }
         if let refusalReason, refusalReason != before {
             logger.error("catalogue rollback detected", metadata: ["state": "\(refusalReason)"])
@@ -223,22 +222,11 @@ actor RollbackDetector {
         }
     }
 
-    /// - Parameter isForced: Timelines need `FeatureVersion.recovery`, so a pending upgrade is
-    ///   finalized first. This does so even if it shuts out nodes of an older release.
     /// - Returns: Why the timeline did not begin, or may not have; `nil` on success.
-    private func beginTimeline(
-        after mark: ProtoCatalogueMark, removing removed: Set<NodeID>, isForced: Bool
-    ) async -> String? {
-        if consensus.featureVersion(of: .system) < FeatureVersion.recovery {
-            // If the lost history had finalized the upgrade, the node versions that this catalogue
-            // records are stale, and must not block it.
-            let wasFinal = mark.featureVersion >= FeatureVersion.recovery
-            if let refusal = await upgrade.finalize(isForced: isForced || wasFinal) {
-                return "requests are refused until the cluster is on hold, for which the upgrade "
-                    + "must be finished (\(refusal)). To shut old nodes out instead, run "
-                    + "`dstnode hold set --accept-rollback`"
-            }
-        }
+    private func beginTimeline(after mark: ProtoCatalogueMark, removing removed: Set<NodeID>) async
+        -> String?
+    {
+        if let problem = await nodes.floorProblem { return problem }
         let timeline = max(
             UInt64(clamping: clocks.wall.milliseconds), mark.timeline + 1, mirror.state.timeline + 1
         )

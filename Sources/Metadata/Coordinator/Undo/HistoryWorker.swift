@@ -41,7 +41,6 @@ struct HistoryWorker: Sendable {
     ///   effect of earlier evictions.
     /// - Returns: The number of rows dropped.
     mutating func round(isCollecting: Bool) async throws -> Int {
-        guard context.mirror.state.featureVersion >= FeatureVersion.undo else { return 0 }
         var histories: [(range: RangeID, all: [ProtoHistory])] = []
         for range in context.consensus.ranges
         where range != .system && context.consensus.store(of: range) != nil {

@@ -5,7 +5,6 @@ extension UndoWindow {
     /// The coordinators' `UNDO_WINDOW`, if all live ones have the same and it has not been applied
     /// yet. Removing the setting leaves the window as it is.
     static func newSetting(in state: ClusterState, _ liveness: [NodeID: Liveness.Entry]) -> Int64? {
-        guard state.featureVersion >= FeatureVersion.undo else { return nil }
         // A coordinator that has not reported yet has no setting, which postpones the decision.
         let settings: Set<Int64?> = Set(
             state.nodes.values.filter { $0.role == .coordinator && $0.isMember }

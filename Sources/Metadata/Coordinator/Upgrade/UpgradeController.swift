@@ -1,12 +1,14 @@
 import ClusterView
 import Core
+import Foundation
 import Logging
 import Messages
 import NIOCore
 
 /// Raises the feature version, which enables a release's new features once all nodes support them.
-/// It does so as ``UpgradePlan`` allows: after the waiting period, or when an operator finalizes
-/// the upgrade. It acts only on the system range's leader.
+/// It does so as ``UpgradePlan`` allows: at once up to ``FeatureVersion/floor``, and beyond that
+/// after the waiting period, or when an operator finalizes the upgrade. It acts on the system
+/// range's leader.
 ///
 /// The feature version of the data ranges is raised before that of the system range. Nodes go by
 /// the system range's version, so they never send a command to a range that would refuse it.
@@ -29,6 +31,15 @@ struct UpgradeController: Sendable {
     static let pause = Duration.seconds(1)
     static let newClusterPause = Duration.milliseconds(100)
 
+    /// The highest version at which a new cluster begins.
+    private var newClusterVersionMax: Int {
+        let environment = ProcessInfo.processInfo.environment
+        guard environment["DST_TESTS"] != nil,
+            let version = environment[FeatureVersion.testVariable].flatMap({ Int($0) })
+        else { return newest }
+        return min(max(version, FeatureVersion.floor), newest)
+    }
+
     /// Runs until cancelled.
     func run() async throws {
         while !Task.isCancelled {
@@ -36,6 +47,7 @@ struct UpgradeController: Sendable {
             let isNew = active == 1 && consensus.isLeader(.system)
             try await clocks.tick(every: isNew ? Self.newClusterPause : Self.pause)
             if active < newest { await step() }
+            if active >= FeatureVersion.floor { await raiseRangesBelowFloor() }
         }
     }
 
@@ -51,13 +63,11 @@ struct UpgradeController: Sendable {
     }
 
     /// Raises the version now; does nothing if it is the newest already.
-    ///
-    /// - Parameter isForced: Raise it even if that shuts out nodes with an older binary.
     /// - Returns: Why it was not raised, or `nil` on success.
-    func finalize(isForced: Bool = false) async -> String? {
+    func finalize() async -> String? {
         guard let plan = await plan() else { return "the leader changed: try again" }
         if plan.target == plan.active { return nil }
-        guard plan.blockers.isEmpty || isForced else {
+        guard plan.blockers.isEmpty else {
             return "these nodes do not support feature version \(plan.target): "
                 + "\(mirror.state.names(of: plan.blockers)). Upgrade them, or remove them if they "
                 + "are gone"
@@ -65,22 +75,42 @@ struct UpgradeController: Sendable {
         return await raise(to: min(plan.target, newest))
     }
 
-    private func step() async {
-        guard let plan = await plan() else { return }
+    func step() async {
+        guard let plan = await plan(), let version = await dueVersion(by: plan),
+            let problem = await raise(to: version)
+        else { return }
+        logger.info(
+            "cannot raise the feature version yet; retrying", metadata: ["reason": "\(problem)"])
+    }
+
+    /// Also starts or resets the waiting period.
+    ///
+    /// - Returns: The version to raise now, if any.
+    private func dueVersion(by plan: UpgradePlan) async -> Int? {
+        guard plan.active >= FeatureVersion.floor else {
+            return plan.versionFromBelowFloor.map { min($0, newClusterVersionMax) }
+        }
         let version = min(plan.supported, newest)
         let now = clocks.wall.milliseconds
-        guard version > plan.active else { return await nodes.recordUpgradeReady(since: 0) }
         // Once one range has the new version, no node can be downgraded any more, so raise the
         // version of the others without waiting.
         let hasBegun = consensus.ranges.contains { consensus.featureVersion(of: $0) >= version }
         let isDue = plan.finalizationTime(after: waitMilliseconds).map { $0 <= now } ?? false
-        guard plan.isNewCluster || hasBegun || isDue else {
-            return await nodes.recordUpgradeReady(since: plan.readySince ?? now)
-        }
-        if let problem = await raise(to: version) {
-            logger.info(
-                "cannot raise the feature version yet; retrying",
-                metadata: ["reason": "\(problem)"])
+        if version > plan.active, hasBegun || isDue { return version }
+        await nodes.recordUpgradeReady(since: version > plan.active ? plan.readySince ?? now : 0)
+        return nil
+    }
+
+    /// A data range can be below the system range if an earlier release restored a backup that was
+    /// taken during a raise. Its own leader raises it, and tries again at the next step.
+    private func raiseRangesBelowFloor() async {
+        for range in consensus.ranges
+        where consensus.isLeader(range)
+            && consensus.featureVersion(of: range) < FeatureVersion.floor
+        {
+            _ = await SystemProposal.propose(range, consensus, clocks, logger) {
+                $0.raiseFeatureVersion.version = UInt32(FeatureVersion.floor)
+            }
         }
     }
 
@@ -97,7 +127,8 @@ struct UpgradeController: Sendable {
         }
         return UpgradePlan(
             active: consensus.featureVersion(of: .system), nodes: Array(mirror.state.nodes.values),
-            members: members, stopped: Set(liveness.filter { $0.value.state == .stopped }.keys))
+            members: members, stopped: Set(liveness.filter { $0.value.state == .stopped }.keys),
+            running: await nodes.running)
     }
 
     /// - Returns: Why the change failed or is unconfirmed, or `nil` on success.
@@ -105,9 +136,7 @@ struct UpgradeController: Sendable {
         let isNew: Bool = consensus.featureVersion(of: .system) == 1
         let command = ProtoRaiseFeatureVersion.with {
             $0.version = UInt32(version)
-            if isNew, version >= FeatureVersion.undo {
-                $0.undoWindowMs = newClusterUndoMilliseconds
-            }
+            if isNew { $0.undoWindowMs = newClusterUndoMilliseconds }
         }
         for range in consensus.ranges where range != .system {
             guard consensus.featureVersion(of: range) < version else { continue }

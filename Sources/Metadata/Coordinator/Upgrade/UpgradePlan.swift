@@ -11,11 +11,18 @@ struct UpgradePlan {
     /// Since when all of them have supported a newer version, from the coordinators' records; `nil`
     /// if no record has a time.
     let readySince: Int64?
+    /// The newest version that all running nodes support.
+    private let supportedByRunning: Int
 
     /// - Parameters:
     ///   - members: The voters and learners of all groups: they apply entries even when lost.
     ///   - stopped: Nodes that have sent a shutdown notice.
-    init(active: Int, nodes: [ClusterState.Node], members: Set<NodeID>, stopped: Set<NodeID>) {
+    ///   - running: Nodes that are not known to be down or stopped.
+    init(
+        active: Int, nodes: [ClusterState.Node], members: Set<NodeID>, stopped: Set<NodeID>,
+        running: [ClusterState.Node]
+    ) {
+        supportedByRunning = running.map(\.featureVersionMax).min() ?? 1
         self.active = active
         let counted = nodes.filter { node in
             if members.contains(node.id) { return true }
@@ -44,6 +51,14 @@ struct UpgradePlan {
 
     /// Version 1 is that of a cluster that has just formed, which has nothing to roll back to.
     var isNewCluster: Bool { active == 1 }
+
+    /// The version to which a cluster below the floor rises at once; `nil` while a running node does
+    /// not support the floor. Other nodes do not count, because the cluster serves nothing until then,
+    /// so an operator could not remove them.
+    var versionFromBelowFloor: Int? {
+        guard supportedByRunning >= FeatureVersion.floor else { return nil }
+        return isNewCluster ? supportedByRunning : FeatureVersion.floor
+    }
 
     /// - Parameter wait: The waiting period (`UPGRADE_FINALIZE_AFTER`) in milliseconds; `nil` if
     ///   only an operator may raise the version.

@@ -72,20 +72,12 @@ package final class ClusterSnapshotSource: CatalogueLoadClient {
         new.snapshot.epoch = cluster.epoch
         new.snapshot.replicationFactor = cluster.replicationFactor
         new.snapshot.wasRestored = cluster.timeline > 0
-        new.snapshot.acceptsChecksums = cluster.featureVersion >= FeatureVersion.recovery
-        new.snapshot.hasQuotas = cluster.featureVersion >= FeatureVersion.recovery
-        new.snapshot.hasVersions = cluster.featureVersion >= FeatureVersion.recovery
-        new.snapshot.hasStorageClasses = cluster.featureVersion >= FeatureVersion.integrity
-        new.snapshot.codesSmallChunks = cluster.featureVersion >= FeatureVersion.integrity
-        new.snapshot.marksHashedHeads = cluster.featureVersion >= FeatureVersion.upkeep
-        new.snapshot.readsAhead = cluster.featureVersion >= FeatureVersion.upkeep
         new.snapshot.health = health(cluster)
         new.snapshot.users = cluster.users
         new.snapshot.canEvictChunks = cluster.liveness.values.contains {
             $0.isConfirmedUp && $0.canEvictChunks
         }
-        // A leader of release 0.1.0 reports no feature version.
-        new.rangeStarts = cluster.featureVersion == 0 ? [] : cluster.ranges.map(\.startBucket)
+        new.rangeStarts = cluster.ranges.map(\.startBucket)
         new.isCoordinatorLowOnSpace = cluster.nodes.values.contains(
             where: cluster.lowersInlineLimit)
         state.withLock { [new] in $0 = new }

@@ -28,10 +28,7 @@ package struct RemoteCatalogueClient: CatalogueClient {
         _ query: ProtoRangeQuery, bucket: BucketID, deadline: MonotonicTime
     ) async throws(CatalogueClientError) -> ProtoRangeResponse {
         let range = try range(of: bucket)
-        if case .getObject = query.kind,
-            let response = await client.lookUp(
-                query, of: range, mayBatch: follower.activeFeatureVersion >= FeatureVersion.upkeep)
-        {
+        if case .getObject = query.kind, let response = await client.lookUp(query, of: range) {
             return response
         }
         let isLongPoll =

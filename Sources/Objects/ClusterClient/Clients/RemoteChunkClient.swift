@@ -17,7 +17,7 @@ package final class RemoteChunkClient: ChunkClient {
     /// A repair waits for the node's repair budget, and is abandoned at its deadline.
     private static let repairDeadline = TimeAmount.minutes(10)
 
-    private let readsDirectly: @Sendable () -> Bool
+    private let readsDirectly: Bool
     private let directBytes = Atomic<UInt64>(0)
 
     /// Received on direct connections.
@@ -25,7 +25,7 @@ package final class RemoteChunkClient: ChunkClient {
 
     package init(
         pool: WirePool, clocks: any Clocks, logger: Logger,
-        readsDirectly: @escaping @Sendable () -> Bool = { false }
+        readsDirectly: Bool = false
     ) {
         self.readsDirectly = readsDirectly
         self.pool = pool
@@ -50,7 +50,7 @@ package final class RemoteChunkClient: ChunkClient {
         message.bytes = UInt32(request.encryptedBytes)
         message.owner = Data(request.owner)
         message.epoch = request.epoch.rawValue
-        message.isChecksummed = request.isChecksummed
+        message.isChecksummed = true
         if let fragment = request.fragment { message.fragment = fragment.message }
         let callback = OnceCallback(onReply)
         let stream = pool.open(
@@ -80,7 +80,7 @@ package final class RemoteChunkClient: ChunkClient {
         message.verifiesTags = request.verifiesTags
         let fetch = RemoteChunkFetch(receiver: request.receiver, onDone: onDone)
         if request.verifiesTags, request.blocks.count > ClusterClientLimits.indirectBlocksMax,
-            readsDirectly(), let direct = pool.directReceiver(from: node),
+            readsDirectly, let direct = pool.directReceiver(from: node),
             let transfer = direct.expect({ [self] event in
                 if case .bytes(let bytes) = event {
                     directBytes.add(UInt64(bytes.readableBytes), ordering: .relaxed)

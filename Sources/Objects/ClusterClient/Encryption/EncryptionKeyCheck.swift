@@ -10,7 +10,7 @@ import Vault
 /// with its `ENCRYPTION_KEY` or through Vault.
 ///
 /// Until the cluster has a ring, as after an upgrade from release 0.1.0, the gateway compares its
-/// values with the keys of a few stored objects, and encrypts with its first value.
+/// values with the keys of a few stored objects before it creates one.
 package final class EncryptionKeyCheck: Sendable {
     private enum CheckResult: Equatable {
         case pending, accepted
@@ -23,14 +23,9 @@ package final class EncryptionKeyCheck: Sendable {
         var view: KeyRingView
         /// Of the system range, when it had that ring.
         var revision: UInt64 = 0
-        /// 0 until it is known.
-        var featureVersion = 0
         /// `nil` until objects have been sampled.
         var sample: CheckResult?
         var transitFailure: VaultError?
-
-        var supportsRing: Bool { featureVersion >= FeatureVersion.recovery }
-        var supportsTransit: Bool { featureVersion >= FeatureVersion.interoperability }
     }
 
     package let ring: KeyRing
@@ -81,7 +76,6 @@ package final class EncryptionKeyCheck: Sendable {
     }
 
     var access: KeyRingAccess { state.withLock { $0.access } }
-    var supportsTransit: Bool { state.withLock { $0.supportsTransit } }
 
     /// Why the last use of the ring's transit key failed.
     var transitFailure: VaultError? {
@@ -105,7 +99,7 @@ package final class EncryptionKeyCheck: Sendable {
 
     /// Whether the cluster is ready for its first ring, and this gateway's values fit its objects.
     var mayCreateRing: Bool {
-        state.withLock { !$0.view.exists && $0.supportsRing && $0.sample == .accepted }
+        state.withLock { !$0.view.exists && $0.sample == .accepted }
     }
 
     /// Samples stored objects if the cluster has no ring, and that has not succeeded yet.
@@ -122,7 +116,6 @@ package final class EncryptionKeyCheck: Sendable {
     private func load(_ cluster: ClusterState) {
         guard cluster.cluster != nil else { return }
         update { state in
-            state.featureVersion = cluster.featureVersion
             guard state.view.ring != cluster.keyRing else { return }
             state.revision = cluster.revision
             decrypt(cluster.keyRing, &state)
@@ -168,15 +161,8 @@ package final class EncryptionKeyCheck: Sendable {
     }
 
     private static func pendingReason(in state: State) -> String? {
-        guard state.result == .pending else { return nil }
-        if let failure = state.transitFailure {
-            return "the gateway waits for the key ring's transit key: \(failure)"
-        }
-        guard state.access.ringKey != nil, state.featureVersion > 0, !state.supportsTransit else {
-            return nil
-        }
-        return "KMS_VAULT_RING_KEY needs feature version \(FeatureVersion.interoperability), and "
-            + "\(state.featureVersion) is active: remove it until the upgrade is finalized"
+        guard state.result == .pending, let failure = state.transitFailure else { return nil }
+        return "the gateway waits for the key ring's transit key: \(failure)"
     }
 
     private static func result(of state: State) -> CheckResult {
@@ -187,9 +173,7 @@ package final class EncryptionKeyCheck: Sendable {
                 return state.sample.flatMap { $0 == .accepted ? nil : $0 } ?? .pending
             }
             // Waiting for the ring keeps two new gateways with different values from both serving.
-            guard let sample = state.sample, sample != .accepted || !state.supportsRing else {
-                return state.result
-            }
+            guard let sample = state.sample, sample != .accepted else { return state.result }
             return sample
         }
         guard view.isDecrypted else {

@@ -32,7 +32,7 @@ actor TransitSlots {
         let view = check.loaded.view
         return CheckInputs(
             slots: view.ring.allRings.map(\.transitCiphertexts),
-            mayAddSlot: check.supportsTransit && (view.isDecrypted || check.mayCreateRing))
+            mayAddSlot: view.isDecrypted || check.mayCreateRing)
     }
 
     /// Asks Vault, if that is due.
@@ -60,9 +60,6 @@ actor TransitSlots {
     /// The ring with a first value that Vault decrypts now: a new one, if the key was replaced.
     func viewToAdopt() async throws -> KeyRingView {
         guard let key = vault.settings.ringKey else { return check.loaded.view }
-        guard check.supportsTransit else {
-            throw S3Error(.invalidRequest, "A transit key needs feature version 4.")
-        }
         do throws(VaultError) {
             if let slot = check.access.firstSlot(in: check.loaded.view.ring) {
                 guard let failure = await decrypt(slot) else { return check.loaded.view }

@@ -72,14 +72,8 @@ package struct Conversion: Sendable {
         guard let ref = entry.body.chunked.chunks.first, let old = ChunkID(bytes: ref.id) else {
             return .skipped("a chunk reference is invalid")
         }
-        // Small chunks are erasure-coded from feature version 5 on. A range that lists one for
-        // conversion has that version, but this gateway may learn of it later, and must then retry.
-        let layout = ref.layout(under: policy, codesSmallChunks: true)
+        let layout = ref.layout(under: policy)
         guard layout != old.profile else { return .outdated }
-        let codesSmallChunks = objects.cluster.snapshot.codesSmallChunks
-        guard layout == ref.layout(under: policy, codesSmallChunks: codesSmallChunks) else {
-            throw ObjectStoreError.slowDown("feature version 5 is not active on this gateway yet")
-        }
         let rewrite = ChunkRewrite(
             objects: objects, owners: owners, old: old, plainBytes: Int(ref.bytes),
             position: Int(entry.firstChunk), key: entry.body.chunked.key)

@@ -1,8 +1,8 @@
 import Core
 import Messages
 
-// The receiving side of bucket replication (since feature version 4). A *replica* is a version that
-// another site sends to this one. Every operation is idempotent, so the sender can retry.
+// The receiving side of bucket replication. A *replica* is a version that another site sends to
+// this one. Every operation is idempotent, so the sender can retry.
 extension ObjectService {
     /// Stores a version that has no parts.
     package func putReplica(_ request: ReplicaRequest, body: sending some ByteSource) async throws {

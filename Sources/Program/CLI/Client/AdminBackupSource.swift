@@ -111,11 +111,6 @@ struct AdminBackupSource: BackupSource, BackupChunkSource {
 
     static func check(_ response: SignedClient.Response, of client: SignedClient) throws {
         guard !response.isSuccess else { return }
-        if response.status == 405 {
-            throw BackupError.source(
-                "the gateway at \(client.endpoint) runs an older release, which has no backups: "
-                    + "finish the upgrade")
-        }
         throw BackupError.source(
             "\(client.endpoint): \(response.status) \(SignedClient.errorText(response.text))")
     }

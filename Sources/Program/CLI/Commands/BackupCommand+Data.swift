@@ -5,9 +5,6 @@ import Core
 
 /// What the subcommands do for backups with data.
 extension BackupCommand {
-    static let olderGateway =
-        "the gateway runs an older release, which has no backups with data: finish the upgrade"
-
     struct Prune: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "prune",

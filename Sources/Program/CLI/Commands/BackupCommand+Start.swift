@@ -34,9 +34,6 @@ extension BackupCommand {
                 response = try await client.send(route)
             }
             var record: BackupReport = try client.decode(response, of: route)
-            if withData == true, record.data == nil {
-                throw CommandFailure("backup \(record.id) started without data; \(olderGateway)")
-            }
             warn(ofSecrets: record)
             if wait { record = try await Self.outcome(of: record.id, until: deadline, by: client) }
             try options.show(result: record) {

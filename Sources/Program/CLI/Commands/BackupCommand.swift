@@ -123,10 +123,6 @@ struct BackupCommand: AsyncParsableCommand {
                 target: "\(location)", pinSeconds: try pinSeconds(), withData: withData)
             let client: SignedClient = try options.client()
             let source = try await AdminBackupSource.begin(request, by: client)
-            if withData, source.record.data == nil {
-                try await source.cancel()
-                throw CommandFailure(olderGateway)
-            }
             await warnOfMigration(client)
             await warnOfPlace(target, client)
             let progress = BackupProgress("writing")

@@ -106,7 +106,7 @@ struct EncryptionCommand: AsyncParsableCommand {
         }
         if let problem = status.problem { return lines + ["problem: \(problem)"] }
         guard let ring = status.ring else {
-            return lines + ["key ring: none until the upgrade is finalized; keep every value"]
+            return lines + ["key ring: not created yet; keep every value"]
         }
         lines.append(
             "key ring: \(ring.keys) key\(ring.keys == 1 ? "" : "s"), "

@@ -67,17 +67,11 @@ struct KeyCommand: AsyncParsableCommand {
         private func create(
             _ request: NewAccessKey, by client: SignedClient
         ) async throws -> CreatedAccessKey {
-            // On the old route, release 0.1.0 would ignore these and create an unrestricted key.
             if user != nil || iamUser != nil || request.policy != nil {
                 return try await client.call(
                     adminAPI.users.createKey[user ?? UserName.builtIn].sending(request))
             }
-            let created = try await client.call(adminAPI.keys.create.sending(request))
-            if request.expiresSeconds != nil, created.expiresMilliseconds == nil {
-                try await client.call(adminAPI.keys.delete[created.id])
-                throw CommandFailure("the gateway does not support --expires: upgrade it")
-            }
-            return created
+            return try await client.call(adminAPI.keys.create.sending(request))
         }
     }
 
@@ -116,8 +110,8 @@ struct KeyCommand: AsyncParsableCommand {
                 table.append([
                     key.id, state(of: key), time(key.createdMilliseconds),
                     time(key.expiresMilliseconds), time(key.lastUsedMilliseconds),
-                    (key.user ?? UserName.builtIn) + (key.iamUser.map { "/" + $0 } ?? ""),
-                    key.hasPolicy == true ? "yes" : "-", key.label,
+                    key.user + (key.iamUser.map { "/" + $0 } ?? ""),
+                    key.hasPolicy ? "yes" : "-", key.label,
                 ])
             }
             Terminal.print(table.text)
@@ -125,8 +119,8 @@ struct KeyCommand: AsyncParsableCommand {
 
         private func state(of key: AccessKeyReport) -> String {
             if !key.isEnabled { return "disabled" }
-            if key.isUserDisabled == true { return "user-disabled" }
-            return key.isExpired == true ? "expired" : "enabled"
+            if key.isUserDisabled { return "user-disabled" }
+            return key.isExpired ? "expired" : "enabled"
         }
 
         private func time(_ milliseconds: Int64?) -> String {

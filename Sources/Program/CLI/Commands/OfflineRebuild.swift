@@ -58,8 +58,8 @@ struct OfflineRebuild {
     private let kind: CatalogueRebuild.Origin.Kind
 
     static let upgradeNotice =
-        "If an upgrade from release 0.1.0 is pending, this finalizes it: all nodes must then run "
-        + "\(BuildInfo.version) or later."
+        "If the catalogue is below feature version \(FeatureVersion.floor), this raises it: all "
+        + "nodes must then run release 0.5.0 or later."
 
     /// Runs `body` while no node can start on the data directory.
     static func run(
@@ -168,7 +168,7 @@ struct OfflineRebuild {
         }
         let outdated = state.nodes.filter {
             $0.role != .coordinator && $0.membership != .left
-                && $0.featureVersionMax < FeatureVersion.recovery
+                && $0.featureVersionMax < FeatureVersion.floor
         }
         let report = Report(
             cluster: outcome.cluster.hex, node: outcome.node.hex, incarnation: outcome.incarnation,
@@ -225,10 +225,12 @@ struct OfflineRebuild {
             serves requests, and background work deletes nothing.
 
             """
-        if report.finalizedUpgrade { text += "The upgrade from release 0.1.0 was finalized.\n" }
+        if report.finalizedUpgrade {
+            text += "The feature version was raised to \(FeatureVersion.floor).\n"
+        }
         if !report.outdatedNodes.isEmpty {
             text +=
-                "These nodes last ran release 0.1.0 and are refused until they are upgraded: "
+                "These nodes last ran a release before 0.5.0 and are refused until they are upgraded: "
                 + report.outdatedNodes.joined(separator: ", ").printable + "\n"
         }
         return text + """

@@ -93,22 +93,21 @@ enum SettingsText {
         ])
         table.append(["METADATA_RANGES", "\(settings.metadataRanges)", fixed])
         table.append(["REPAIR_DELAY", format(delay), "dstnode settings set REPAIR_DELAY VALUE"])
-        if let window = settings.undoWindowMilliseconds {
-            table.append([
-                "UNDO_WINDOW", UndoWindow.format(window), "dstnode settings set UNDO_WINDOW VALUE",
-            ])
-        }
+        table.append([
+            "UNDO_WINDOW", UndoWindow.format(settings.undoWindowMilliseconds),
+            "dstnode settings set UNDO_WINDOW VALUE",
+        ])
         table.append([
             "BLOCK_PUBLIC_ACCESS", "\(settings.blockPublicAccess)",
             "dstnode settings set BLOCK_PUBLIC_ACCESS VALUE",
         ])
-        if let ownership = settings.defaultObjectOwnership {
-            let name = "DEFAULT_OBJECT_OWNERSHIP"
-            table.append([name, ownership, "dstnode settings set \(name) VALUE"])
-        }
+        let ownership = "DEFAULT_OBJECT_OWNERSHIP"
+        table.append([
+            ownership, settings.defaultObjectOwnership, "dstnode settings set \(ownership) VALUE",
+        ])
         let others = settings.coordinators.filter { $0.repairDelayMilliseconds != delay }
             .map { "\($0.label.printable) (\(format($0.repairDelayMilliseconds)))" }
-        var notes = (settings.replicationChange?.lines ?? []) + (settings.redundancyNotes ?? [])
+        var notes = (settings.replicationChange?.lines ?? []) + settings.redundancyNotes
         if !others.isEmpty {
             notes.append(
                 "coordinators started with another REPAIR_DELAY, which is not in force: "

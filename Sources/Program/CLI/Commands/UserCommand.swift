@@ -57,7 +57,7 @@ struct UserCommand: AsyncParsableCommand {
                     }
                         ?? "-",
                     "\(user.keyCount)", "\(user.bucketCount)", user.email ?? "-",
-                    user.accountId ?? "-", user.storedText, user.limitsText,
+                    user.accountId, user.storedText, user.limitsText,
                 ])
             }
             Terminal.print(table.text)

@@ -92,9 +92,8 @@ extension MigrateCommand {
         @OptionGroup var options: ReportOptions
 
         func run() async throws {
-            // A gateway of release 0.3.0 refuses the second field.
             let request = MigrationFinish(
-                acceptFailures: acceptFailures, acceptHiddenKeys: acceptHiddenKeys ? true : nil)
+                acceptFailures: acceptFailures, acceptHiddenKeys: acceptHiddenKeys)
             try await options.post(
                 adminAPI.migration.finish.sending(request),
                 until: [.finished(acceptsFailures: acceptFailures)], waiting)

@@ -205,14 +205,14 @@ package final class SharedProcess: Sendable {
     func stopAcceptingClients() { state.withLock { $0.http = nil } }
 
     /// Where the storage node and the gateway look for coordinators. Before they first join, this
-    /// waits for the local coordinator to be in a cluster that supports a shared port.
+    /// waits for the local coordinator to be in a cluster.
     func seeds(hasJoined: Bool) async -> [String] {
         // Every disk waits here.
         let first = Duration.milliseconds(2 * max(1, disks?.all.count ?? 1))
         var backoff = Backoff(
             from: min(first, Self.joinPauseMax), to: Self.joinPauseMax, factor: 1.1)
         while !Task.isCancelled {
-            if !replicas.isEmpty || runsWithoutReplica, hasJoined || supportsSharedPort == true {
+            if !replicas.isEmpty || runsWithoutReplica, hasJoined || isInCluster {
                 return await [advertised] + peers()
             }
             try? await Task.sleep(for: backoff.next())
@@ -220,13 +220,9 @@ package final class SharedProcess: Sendable {
         return []
     }
 
-    /// Older nodes do not name the node that they dial. `nil` while the version is unknown.
-    private var supportsSharedPort: Bool? {
-        let coordinators = state.withLock { Array($0.coordinators.values) }
-        let cluster =
-            coordinators.lazy.compactMap(\.clusterState).first { $0.cluster != nil }
-            ?? disks?.runs.first { $0.parts?.node.hasMap == true }?.parts?.node.map
-        return cluster.map { $0.featureVersion >= FeatureVersion.interoperability }
+    private var isInCluster: Bool {
+        state.withLock { Array($0.coordinators.values) }.contains { $0.clusterState != nil }
+            || disks?.runs.contains { $0.parts?.node.hasMap == true } == true
     }
 
     // MARK: Status
@@ -238,10 +234,7 @@ package final class SharedProcess: Sendable {
             problem: {
                 await self.firstProblem(checksReplicas: self.disks == nil) { await $0.health() }
             },
-            unreadiness: {
-                if let problem = self.versionProblem { return problem }
-                return await self.firstProblem { await $0.ready() }
-            },
+            unreadiness: { await self.firstProblem { await $0.ready() } },
             redundancy: {
                 if self.replicas.isEmpty { return "coordinator: it is not running" }
                 if let problem = self.state.withLock({ $0.supervision.lowRedundancy }) {
@@ -256,14 +249,6 @@ package final class SharedProcess: Sendable {
             of: replicas.map(\.member.base.metrics)
                 + NodeRole.allCases.compactMap { member($0)?.base.metrics } + (disks?.metrics ?? [])
         )
-    }
-
-    private var versionProblem: String? {
-        guard directories[.gateway]?.identity.cluster == nil, supportsSharedPort == false else {
-            return nil
-        }
-        return "NODE_TYPE=all needs feature version \(FeatureVersion.interoperability): upgrade "
-            + "all nodes, then run `dstnode upgrade finalize`"
     }
 
     /// One replica that passes is enough.

@@ -27,8 +27,6 @@ final class DiskSet: Sendable {
     private struct State {
         var disks: [Disk]
         var hasStarted = false
-        /// The one disk that peers of release 0.2.0, which name no node, can reach.
-        var unnamedTarget: NodeID?
     }
 
     /// The disks that save the catalogue's position within seconds. Each save costs a hard disk
@@ -74,9 +72,7 @@ final class DiskSet: Sendable {
     }
 
     func server(for node: NodeID?) -> WireServer? {
-        guard let node = node ?? state.withLock({ $0.unnamedTarget }) ?? runs.first?.node else {
-            return nil
-        }
+        guard let node = node ?? runs.first?.node else { return nil }
         return runs.first { $0.node == node }?.parts?.base.server
     }
 
@@ -86,11 +82,10 @@ final class DiskSet: Sendable {
 
     /// Blocks.
     func makeNode(for facts: DiskFacts, on base: NodeBase) -> StorageNode {
-        let id = base.directory.identity.node
         var disk = StorageNode.Disk(
             machine: host.configuration.machine, path: facts.path, diskCount: survey.disks.count,
             repairRate: repairRate,
-            admission: { self.blocker(to: id, on: facts, featureVersion: $0, isRegistered: $1) },
+            admission: { self.blocker(to: facts) },
             notes: {
                 guard self.reporter == facts.path else { return [] }
                 return DiskRules.sharingNotes(self.runs.map(\.facts))
@@ -115,19 +110,7 @@ final class DiskSet: Sendable {
         }
     }
 
-    private func blocker(
-        to node: NodeID, on facts: DiskFacts, featureVersion: Int, isRegistered: Bool
-    ) -> String? {
-        guard featureVersion >= FeatureVersion.interoperability else {
-            let isReachable = state.withLock { state in
-                if isRegistered, state.unnamedTarget == nil { state.unnamedTarget = node }
-                return state.unnamedTarget == node
-            }
-            return isReachable
-                ? nil
-                : "DATA_PATHS needs feature version \(FeatureVersion.interoperability): upgrade all "
-                    + "nodes, then run `dstnode upgrade finalize`"
-        }
+    private func blocker(to facts: DiskFacts) -> String? {
         // If mount points have changed, the catalogue still has another disk at this path, and
         // would take a blank one for its replacement.
         let isEarly =

@@ -27,12 +27,9 @@ enum CoordinatorMetrics {
         }
         metrics.add {
             guard let state = coordinator.clusterState else { return [] }
-            // A leader of release 0.1.0 reports no feature version.
-            let version =
-                state.featureVersion > 0 ? state.featureVersion : FeatureVersion.firstRelease
             return [
                 Sample("hold", [], state.hold.isSet ? 1 : 0),
-                Sample("feature.version", [], version),
+                Sample("feature.version", [], state.featureVersion),
             ]
         }
     }

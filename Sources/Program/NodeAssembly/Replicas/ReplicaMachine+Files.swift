@@ -84,7 +84,7 @@ extension ReplicaMachine {
     mutating func recordRound(in cluster: ClusterFacts) {
         let current: [Slot] = slots.sorted { $0.key < $1.key }.map(\.value).filter(\.isCurrent)
         let nodes: Set<NodeID> = Set(current.compactMap(\.node))
-        guard cluster.featureVersion >= FeatureVersion.upkeep, current.count > 1,
+        guard current.count > 1,
             let ranges = current[0].run?.voters,
             ranges.allSatisfy({ 2 * $0.count(where: nodes.contains) > $0.count })
         else { return }

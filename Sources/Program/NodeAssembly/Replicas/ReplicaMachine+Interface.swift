@@ -29,7 +29,6 @@ extension ReplicaMachine {
             var joinedMilliseconds: Int64 = 0
         }
 
-        var featureVersion: Int = FeatureVersion.current
         var isOnHold: Bool = false
         var timeline: UInt64 = 0
         var members: [NodeID: Member] = [:]

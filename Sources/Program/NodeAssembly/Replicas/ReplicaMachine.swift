@@ -80,7 +80,7 @@ struct ReplicaMachine: Sendable {
             if actions.last == .exit(path: path) { return exchange(&actions, with: []) }
         }
         for path in slots.keys.sorted() { startOrDispose(path) }
-        if let cluster = seen.cluster, cluster.featureVersion >= FeatureVersion.integrity {
+        if let cluster = seen.cluster {
             let plan: ReplicaPlan = plan(in: cluster)
             lacksRedundancy = plan.lacksRedundancy
             hasUnwantedVoters = !plan.mayGrow && plan.wantedCount > 1
@@ -91,11 +91,9 @@ struct ReplicaMachine: Sendable {
                 for step in plan.steps { perform(step) }
             }
         } else {
-            // Also before the first heartbeat of a new node, which must not look healthy yet.
-            let isUpgrading: Bool = seen.cluster?.featureVersion ?? 0 >= FeatureVersion.firstRelease
+            // Before the first heartbeat of a new node, which must not look healthy yet.
             lacksRedundancy =
-                !isUpgrading && setup.isStandalone && setup.mayGrow
-                && seen.placeCount >= ReplicaPlan.replicaCount
+                setup.isStandalone && setup.mayGrow && seen.placeCount >= ReplicaPlan.replicaCount
         }
         search()
         return exchange(&actions, with: [])

@@ -48,8 +48,7 @@ struct ReplicaSite: Sendable {
         let others: [String] = coordinators.filter { $0.machine != node.machine && $0.isMember }
             .map(\.address)
         var facts = ReplicaMachine.ClusterFacts(
-            featureVersion: cluster.featureVersion, isOnHold: cluster.hold.isSet,
-            timeline: cluster.timeline,
+            isOnHold: cluster.hold.isSet, timeline: cluster.timeline,
             machineCount: Set(others + ["\(node.advertiseAddress)"]).count,
             leaving: Set(places.filter { isLeaving($0, in: cluster) }),
             working: workingDisks(in: cluster))

@@ -31,8 +31,6 @@ package struct AdminOperation: Sendable {
     package let traits: Set<Trait>
     package let query: [Parameter]
     package let bodyBytesMax: Int
-    /// If set, unknown fields are ignored, and this is the error for a malformed body.
-    package let lenientBodyError: String?
     package let request: any Sendable.Type
     package let response: any Sendable.Type
     /// In MinIO's admin API, the query parameter that names what the request is about.

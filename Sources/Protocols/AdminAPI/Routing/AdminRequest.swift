@@ -95,7 +95,7 @@ package struct AdminRequest: Sendable {
             guard let bytes = PercentCoding.decode(segments[parameter].utf8) else { return false }
             argument = String(decoding: bytes, as: UTF8.self)
             pattern[parameter] = Self.placeholder
-            // Earlier releases accept a trailing slash on such routes.
+            // Such routes accept a trailing slash.
             if pattern.last == "" { pattern.removeLast() }
         }
         let name: String = "\(head.method) /\(pattern.joined(separator: "/"))"

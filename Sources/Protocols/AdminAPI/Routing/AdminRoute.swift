@@ -17,19 +17,18 @@ package struct AdminRoute<Request: Sendable, Response: Sendable>: AnyAdminRoute,
     ///   - line: The method and the ``AdminOperation/template``.
     ///   - right: `administer` if the route can yield a secret, a working key, a node's identity or
     ///     access to objects.
-    ///   - lenient: Only for released routes; see ``AdminOperation/lenientBodyError``.
     ///   - rightCovers: Any other body needs an administrator.
     init(
         _ line: String, _ right: AdminAction?, _ summary: String,
         _ traits: AdminOperation.Trait..., query: [AdminOperation.Parameter] = [],
-        bodyBytesMax: Int = AdminOperation.defaultBodyBytesMax, lenient: String? = nil,
+        bodyBytesMax: Int = AdminOperation.defaultBodyBytesMax,
         rightCovers: (@Sendable (Request) -> Bool)? = nil
     ) {
         let words: [String] = line.split(separator: " ").map(String.init)
         operation = AdminOperation(
             method: words[0], template: words[1], right: right, summary: summary,
             traits: Set(traits), query: query, bodyBytesMax: bodyBytesMax,
-            lenientBodyError: lenient, request: Request.self, response: Response.self
+            request: Request.self, response: Response.self
         ) { body in
             guard let rightCovers else { return true }
             guard let type = Request.self as? any Decodable.Type,
@@ -52,7 +51,7 @@ package struct AdminRoute<Request: Sendable, Response: Sendable>: AnyAdminRoute,
         let words: [String] = line.split(separator: " ").map(String.init)
         operation = AdminOperation(
             method: words[0], template: AdminRoutes.minIORoot + words[1], right: right, summary: "",
-            traits: traits, query: [], bodyBytesMax: bodyBytesMax, lenientBodyError: nil,
+            traits: traits, query: [], bodyBytesMax: bodyBytesMax,
             request: Request.self, response: Response.self, resourceParameter: resource
         ) { _ in true }
     }
@@ -101,16 +100,11 @@ package struct AdminRoute<Request: Sendable, Response: Sendable>: AnyAdminRoute,
 }
 
 extension AdminRoute where Request: Decodable {
-    /// Refuses unknown fields unless the route is lenient: ignoring a misspelt restriction would
-    /// grant more than was asked for.
+    /// Refuses unknown fields: ignoring a misspelt restriction would grant more than was asked for.
     package func decode(_ body: [UInt8]) throws -> Request {
         let isOmitted: Bool = body.isEmpty && operation.traits.contains(.optionalBody)
         let request: Request? = try? JSONDecoder().decode(
             Request.self, from: isOmitted ? Data("{}".utf8) : Data(body))
-        if let message = operation.lenientBodyError {
-            guard let request else { throw S3Error(.invalidRequest, message) }
-            return request
-        }
         let fields: [String] = try JSONShape(of: Request.self).fields.map(\.name)
         let rule: String = "The body must be JSON with the fields \(fields.joined(separator: ", "))"
         if let unknown = JSONShape.names(in: body).subtracting(fields).min() {

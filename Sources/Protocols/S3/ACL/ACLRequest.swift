@@ -57,12 +57,6 @@ package enum ACLRequest: Equatable, Sendable {
         self = .document(owner: owner, grants)
     }
 
-    /// Whether it can grant nothing to a third party. Gateways without ACLs accept these too.
-    package var isCannedForOwners: Bool {
-        [.canned(.private), .canned(.bucketOwnerRead), .canned(.bucketOwnerFullControl)]
-            .contains(self)
-    }
-
     /// Groups come before users, so that what is public is listed first.
     ///
     /// - Throws: `AccessDenied` for a document that names another owner; what `users` throws.

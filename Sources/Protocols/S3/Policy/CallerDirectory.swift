@@ -7,22 +7,19 @@ package struct CallerDirectory {
     /// By id and by name, in lower case.
     private var principals: [String: [IAMPrincipal]] = [:]
     let userOfKey: (String) -> String?
-    /// IAM principals can exist.
-    let hasIAM: Bool
 
     /// - Parameter principals: The IAM users and the roles, and for each provider a federated
-    ///   principal with its name; `nil` before feature version 4.
+    ///   principal with its name.
     package init(
-        users: [String], principals: [IAMPrincipal]? = nil, userOfKey: @escaping (String) -> String?
+        users: [String], principals: [IAMPrincipal] = [], userOfKey: @escaping (String) -> String?
     ) {
         self.userOfKey = userOfKey
-        hasIAM = principals != nil
         for user in users {
             for key in [user.lowercased(), AccountID.of(user)] {
                 accounts[key, default: []].append(user)
             }
         }
-        for principal in principals ?? [] {
+        for principal in principals {
             for key in [principal.name, principal.id] {
                 self.principals[key.lowercased(), default: []].append(principal)
             }

@@ -104,11 +104,6 @@ package enum ConditionKey: String, CaseIterable, Sendable {
 
     private var isAboutTags: Bool { takesTag || hasSeveralValues }
 
-    var needsVersion4: Bool {
-        [.foreign, .requestedRegion, .requestTag, .tagKeys, .annotationDirective, .bucketNamespace]
-            .contains(self)
-    }
-
     /// Those that the later requests of a multipart upload take from CreateMultipartUpload.
     package static let inheritedByParts = inDocuments.union(
         named.filter { S3Operation.isInheritedByParts(header: String($0.rawValue.dropFirst(3))) })

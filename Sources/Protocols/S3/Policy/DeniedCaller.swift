@@ -83,7 +83,6 @@ enum DeniedCaller: Sendable {
     private static func iamCandidates(
         _ text: String, _ words: [String], _ directory: CallerDirectory
     ) -> [PolicyPrincipal] {
-        guard directory.hasIAM else { return [] }
         let sample = example(of: text)
         // `aws:userid` of a session is `ID:NAME`.
         let id = String(sample.prefix { $0 != ":" })

@@ -20,15 +20,12 @@ enum ForeignNames {
             }
     }
 
-    /// Whether a value of `Action` names an S3 action that feature version 3 does not know.
+    /// Whether a value of `Action` names an S3 action of AWS or MinIO.
     static func matchesAction(_ pattern: String) -> Bool {
         let wildcard = Wildcard(pattern.lowercased())
         var budget = MatchBudget()
         return lowercaseActions.contains { wildcard.matches($0, budget: &budget) }
     }
-
-    /// Actions that were implemented after feature version 3.
-    static let implementedActions = Set(actions.compactMap(PolicyAction.init(name:)))
 
     /// Whether the ARN names something other than a bucket or an object.
     static func isResource(_ arn: String) -> Bool {

@@ -46,12 +46,8 @@ package struct Policy: Sendable {
 
     let statements: [PolicyStatement]
     private let deniedCallers: [(caller: DeniedCaller, place: PolicyPlace)]
-    /// Account ids, which feature version 3 takes for names.
-    private let accountIDs: Set<String>
     /// One for each statement.
     let filters: [StatementFilter]
-    /// The first element that a gateway of feature version 3 cannot parse, for messages.
-    package let firstVersion4Element: String?
     /// Some `Allow` statement is for everyone, and no condition limits it to named users or a
     /// bounded network. `Deny` statements are not considered.
     package let isPublic: Bool
@@ -79,23 +75,13 @@ package struct Policy: Sendable {
         } catch {
             throw parser.place(of: error.offset).error(error.reason, showsPosition: showsPosition)
         }
-        accountIDs = parser.accountIDs
         deniedCallers = parser.deniedCallers
-        firstVersion4Element = parser.firstVersion4Element
         isPublic = kind.hasPrincipals && statements.contains(where: \.isPublic)
         conditionKeys = Set(statements.flatMap { $0.conditions.map(\.key) })
         memoryBytes =
             256 + 2 * document.count + 128 * parser.valueCount + 512 * deniedCallers.count + 128
             * statements.count
         filters = statements.map(StatementFilter.init)
-    }
-
-    /// ``firstVersion4Element``, or an element that feature version 3 would decide differently.
-    package func version4Element(among directory: @autoclosure () -> CallerDirectory) -> String? {
-        guard firstVersion4Element == nil, !accountIDs.isEmpty else { return firstVersion4Element }
-        let directory = directory()
-        return accountIDs.filter { directory.account($0) ?? $0 != $0 }.min()
-            .map { "the account id \($0)" }
     }
 
     /// Whether some `Allow` of an identity policy grants an admin action, whatever its conditions.
@@ -111,8 +97,8 @@ package struct Policy: Sendable {
         }
     }
 
-    /// Whether ``checkDenies(against:owner:)`` or ``version4Element(among:)`` looks anything up.
-    package var namesCallers: Bool { !deniedCallers.isEmpty || !accountIDs.isEmpty }
+    /// Whether ``checkDenies(against:owner:)`` looks anything up.
+    package var namesCallers: Bool { !deniedCallers.isEmpty }
 
     /// For a policy that is about to be stored: a misspelled name would leave a `Deny` without
     /// effect. An `Allow` may name a user that does not exist yet.

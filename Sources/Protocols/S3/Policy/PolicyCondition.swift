@@ -21,8 +21,6 @@ struct PolicyCondition: Sendable {
     private var operands: [Operand] = []
     /// Of `s3:x-amz-copy-source`, with their leading slashes, as MinIO compares them.
     private var verbatimOperands: [Operand] = []
-    /// Feature version 3 cannot parse its key or one of its values.
-    private(set) var needsVersion4: Bool
 
     init(
         _ test: ConditionOperator, _ key: ConditionKey, tag: String?, isDeny: Bool,
@@ -33,7 +31,6 @@ struct PolicyCondition: Sendable {
         self.test = test
         self.key = key
         self.tag = tag
-        needsVersion4 = key.needsVersion4
     }
 
     /// As a policy writes it.
@@ -103,15 +100,7 @@ struct PolicyCondition: Sendable {
         guard let operand else {
             throw JSONError(offset: offset, reason: "\(text.excerpt) is not \(expected)")
         }
-        if case .pattern(let pattern) = operand, pattern.needsVersion4 { needsVersion4 = true }
-        if test.family == .date, !Self.isVersion3Date(text) { needsVersion4 = true }
         operands.append(operand)
-    }
-
-    /// Seconds, or the W3C profile of ISO 8601.
-    private static func isVersion3Date(_ text: String) -> Bool {
-        let profile = #/\d{4}-\d\d(?:-\d\d(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[-+]\d\d:\d\d))?)?/#
-        return number(text) != nil || text.wholeMatch(of: profile) != nil
     }
 
     func holds(for action: PolicyAction?, in context: PolicyContext, budget: inout MatchBudget)

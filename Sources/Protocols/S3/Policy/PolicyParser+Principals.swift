@@ -27,9 +27,6 @@ extension PolicyParser {
             }
             for value in try scalars(of: type.value) {
                 let principal = try principal(value, type: type.name, of: statement)
-                if principal?.needsVersion4 != false {
-                    noteVersion4("the principal \(value.text.excerpt)")
-                }
                 if let principal { add(principal, at: value.offset, to: &statement) }
             }
         }
@@ -66,9 +63,6 @@ extension PolicyParser {
         _ principal: PrincipalPattern, at offset: Int, to statement: inout PolicyStatement
     ) {
         statement.principals.append(principal)
-        if AccountID.isWellFormed(principal.accountText) {
-            accountIDs.insert(principal.accountText)
-        }
         if statement.isDeny, principal != .everyone || statement.isNotPrincipal {
             let caller: DeniedCaller = principal == .everyone ? .noCaller : .principal(principal)
             deniedCallers.append((caller, place(of: offset)))

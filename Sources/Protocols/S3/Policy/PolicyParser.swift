@@ -11,9 +11,7 @@ struct PolicyParser {
     /// The element being read, for errors: `Statement[0]`, `Action`.
     private var path: [String] = []
     private(set) var valueCount = 0
-    var accountIDs: Set<String> = []
     var deniedCallers: [(caller: DeniedCaller, place: PolicyPlace)] = []
-    private(set) var firstVersion4Element: String?
 
     init(document: [UInt8], kind: Policy.Kind) {
         self.document = document
@@ -26,10 +24,6 @@ struct PolicyParser {
 
     private var bucket: String? {
         if case .bucket(let name) = kind { name } else { nil }
-    }
-
-    mutating func noteVersion4(_ element: String) {
-        if firstVersion4Element == nil { firstVersion4Element = element }
     }
 
     mutating func statements() throws(JSONError) -> [PolicyStatement] {
@@ -94,9 +88,7 @@ struct PolicyParser {
                 path = [path[0]]
                 throw JSONError(offset: field.offset, reason: "a trust policy has no \(field.name)")
             }
-        } else if omitsResources(fields) {
-            noteVersion4("a statement without a resource")
-        } else {
+        } else if !omitsResources(fields) {
             scopes = try readResources(
                 try enter("Resource", in: fields, of: value), into: &statement)
         }
@@ -140,7 +132,6 @@ struct PolicyParser {
                     try PolicyPattern(text, syntax: syntax, offset: offset))
             }
             guard let path = resourcePath(text) else {
-                noteVersion4("the resource \(text.excerpt)")
                 if ForeignNames.isResource(text) { continue }
                 throw JSONError(
                     offset: offset,
@@ -149,7 +140,6 @@ struct PolicyParser {
             }
             let pattern = try PolicyPattern(path, syntax: syntax, offset: offset)
             statement.resources.append(pattern)
-            if pattern.needsVersion4 { noteVersion4("the resource \(text.excerpt)") }
             guard let bucket else { continue }
             var budget = MatchBudget()
             let isBucket = pattern.widest.matches(Array(bucket.utf8), budget: &budget)
@@ -166,13 +156,10 @@ struct PolicyParser {
     }
 
     /// The part of an ARN after `arn:aws:s3:::`. The parts before it may be `*`.
-    private mutating func resourcePath(_ arn: String) -> String? {
+    private func resourcePath(_ arn: String) -> String? {
         if arn == "*" { return arn }
         var parts = ServiceRequest.fields(of: arn)
-        if parts.count == 6, parts[1] == "aws-cn" || parts[1] == "aws-us-gov" {
-            noteVersion4("the resource \(arn.excerpt)")
-            parts[1] = "aws"
-        }
+        if parts.count == 6, parts[1] == "aws-cn" || parts[1] == "aws-us-gov" { parts[1] = "aws" }
         guard parts.count == 6, !parts[5].isEmpty,
             zip(parts, ["arn", "aws", "s3", "", ""]).allSatisfy({ $0 == $1 || $0 == "*" })
         else { return nil }
@@ -196,14 +183,10 @@ struct PolicyParser {
                         + ForeignNames.suggestion(forAction: text))
             }
             for action in actions { statement.actions.insert(action) }
-            var effective = actions
             // Stored policies may name a forced delete with any resource.
             if let bucket, field.name == "Action", !actions.isEmpty, actions != [.forceDeleteBucket]
             {
-                effective = try Self.applicable(actions, of: (text, offset), to: scopes, in: bucket)
-            }
-            if effective.allSatisfy(ForeignNames.implementedActions.contains) {
-                noteVersion4("the action \(text.excerpt)")
+                _ = try Self.applicable(actions, of: (text, offset), to: scopes, in: bucket)
             }
             // MinIO's name for an operation that exists here, so denying it must have an effect.
             if statement.isDeny, field.name == "Action", text.lowercased() == "s3:deletebucketcors"
@@ -284,19 +267,12 @@ struct PolicyParser {
         var condition = empty
         for (text, offset) in try scalars(of: field.value, stringsOnly: false) {
             try condition.add(text, offset: offset, hasVariables: hasVariables)
-            if key.hasAliases {
-                let numbers = text.split { !$0.isNumber }.map(String.init)
-                accountIDs.formUnion(numbers.filter(AccountID.isWellFormed))
-            }
             guard selectsCallers, test.family != .null, test.family != .binary,
                 !(hasVariables && text.contains("${"))
             else { continue }
             var single = empty
             try single.add(text, offset: offset, hasVariables: false)
             deniedCallers.append((.condition(single, text), place(of: offset)))
-        }
-        if condition.needsVersion4 || key == .existingObjectTag && statement.namedActions.isEmpty {
-            noteVersion4("this condition on \(field.name.excerpt)")
         }
         statement.conditions.append(condition)
     }

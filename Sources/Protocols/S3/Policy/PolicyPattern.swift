@@ -94,8 +94,6 @@ struct PolicyPattern: Sendable {
 
     private func folded(_ text: String) -> String { ignoresCase ? text.lowercased() : text }
 
-    var needsVersion4: Bool { variables.contains { $0.key.needsVersion4 } }
-
     /// Its variables that are ``ConditionKey/foreign``.
     var namedKeys: [String] { variables.filter { $0.key == .foreign }.map(\.name) }
 

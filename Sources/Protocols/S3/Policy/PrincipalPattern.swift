@@ -87,13 +87,6 @@ enum PrincipalPattern: Equatable, Sendable {
         }
     }
 
-    var needsVersion4: Bool {
-        switch self {
-        case .everyone, .account, .member(_, "/", _): false
-        default: true
-        }
-    }
-
     /// - Parameters:
     ///   - owner: The account that the policy belongs to.
     ///   - favors: A match gives the caller access, or exempts it from a `Deny`.

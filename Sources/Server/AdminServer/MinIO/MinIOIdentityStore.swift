@@ -24,8 +24,6 @@ struct MinIOIdentityStore: Sendable {
     /// - Parameter plan: Called again after a conflict, and for the key once its user is stored.
     func change(_ call: MinIOCall, _ plan: (inout MinIODirectory) async throws -> Void) async throws
     {
-        try await context.require(
-            FeatureVersion.integrity, for: "A change through MinIO's admin API")
         for _ in 0..<Self.passesMax {
             var isComplete = false
             var losses = [String]()

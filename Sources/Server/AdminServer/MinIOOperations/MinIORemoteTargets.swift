@@ -22,7 +22,6 @@ struct MinIORemoteTargets: AdminHandlers {
             _ handler: @escaping @Sendable (MinIOCall, BucketRemotes) async throws -> Reply
         ) {
             router.minIO(line, .administer, resource: "bucket") { call in
-                try await context.require(FeatureVersion.interoperability, for: "A target")
                 let remotes = try await BucketRemotes(
                     of: context.objects.bucket(call.bucketName), context.objects,
                     targets.monitor.delivery, now: context.clocks.wall)

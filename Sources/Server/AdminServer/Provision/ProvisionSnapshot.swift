@@ -19,13 +19,11 @@ struct ProvisionSnapshot: Sendable {
 
     init(of spec: ProvisionSpec, _ provisioner: Provisioner) async throws {
         let context = provisioner.context
-        state = ProvisionState(featureVersion: context.follower.state.featureVersion)
-        if state.featureVersion >= FeatureVersion.interoperability {
-            let deleted = try await Self.catchUp(spec, context)
-            state.deletedUsers = Set(deleted.users)
-            state.deletedKeys = Set(deleted.accessKeys)
-            state.deletedEntities = Set(deleted.entities)
-        }
+        state = ProvisionState()
+        let deleted = try await Self.catchUp(spec, context)
+        state.deletedUsers = Set(deleted.users)
+        state.deletedKeys = Set(deleted.accessKeys)
+        state.deletedEntities = Set(deleted.entities)
         let cluster = context.follower.state
         accessKeys = cluster.accessKeys
         state.rootAccessKey = provisioner.rootAccessKey

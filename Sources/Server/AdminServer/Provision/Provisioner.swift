@@ -36,7 +36,6 @@ package struct Provisioner: Sendable {
         _ spec: ProvisionSpec, trigger: ProvisionPlan.Trigger, isDryRun: Bool = false,
         requestID: String
     ) async throws -> ProvisionReport {
-        try await context.require(FeatureVersion.recovery, for: "Provisioning")
         var report = ProvisionReport(isDryRun: isDryRun)
         for _ in 0..<Self.roundsMax {
             let snapshot = try await ProvisionSnapshot(of: spec, self)

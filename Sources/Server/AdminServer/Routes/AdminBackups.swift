@@ -17,12 +17,12 @@ struct AdminBackups: AdminHandlers {
     private var records: BackupRecords { backups.records }
 
     func register(in router: inout AdminRouter) {
-        router.on(adminAPI.backups.list, gated { _ in try await backups.list() })
-        router.on(adminAPI.backups.start, gated { try await start($0.body()) })
-        router.on(adminAPI.backups.acceptTarget, gated { _ in try await starter.acceptTarget() })
-        router.on(adminAPI.backups.create, gated { try await begin($0.body()) })
-        router.on(adminAPI.backups.authenticate, gated { try authenticate($0.body()) })
-        router.on(adminAPI.backups.endSchedule, gated { _ in try await endSchedule() })
+        router.on(adminAPI.backups.list) { _ in try await backups.list() }
+        router.on(adminAPI.backups.start) { try await start($0.body()) }
+        router.on(adminAPI.backups.acceptTarget) { _ in try await starter.acceptTarget() }
+        router.on(adminAPI.backups.create) { try await begin($0.body()) }
+        router.on(adminAPI.backups.authenticate) { try authenticate($0.body()) }
+        router.on(adminAPI.backups.endSchedule) { _ in try await endSchedule() }
         router.on(adminAPI.backups.stream) { try await stream(id(in: $0.request)) }
         router.on(adminAPI.backups.chunks) {
             try await chunks(of: id(in: $0.request), $0.bytes, for: $0.caller)
@@ -36,24 +36,13 @@ struct AdminBackups: AdminHandlers {
         }
     }
 
-    private func gated<Request, Response, Result>(
-        _ handler: @escaping AdminRouter.Handler<Request, Response, Result>
-    ) -> AdminRouter.Handler<Request, Response, Result> {
-        {
-            try await context.require(FeatureVersion.recovery, for: "A backup")
-            return try await handler($0)
-        }
-    }
-
-    private func id(in request: AdminRequest) async throws -> BackupID {
-        try await context.require(FeatureVersion.recovery, for: "A backup")
+    private func id(in request: AdminRequest) throws -> BackupID {
         guard let id = request.resource.flatMap({ BackupID($0) }) else { throw request.noSuchRoute }
         return id
     }
 
     private func start(_ request: BackupStart) async throws -> BackupReport {
-        if request.withData == true { try await requireData() }
-        return report(beginning: try await starter.start(withData: request.withData))
+        report(beginning: try await starter.start(withData: request.withData))
     }
 
     private func endSchedule() async throws {
@@ -76,7 +65,6 @@ struct AdminBackups: AdminHandlers {
                 "The target must be an absolute path or a bucket's URL, and the pin must last "
                     + "at most 366 days.")
         }
-        if request.withData == true { try await requireData() }
         let producer = try await backups.begin(
             target: request.target, pinMilliseconds: request.pinSeconds * 1000,
             withData: request.withData == true, schedule: nil)
@@ -87,10 +75,6 @@ struct AdminBackups: AdminHandlers {
         var backup = backup
         backup.secretsWarning = context.secretsWarning
         return backup
-    }
-
-    private func requireData() async throws {
-        try await context.require(FeatureVersion.interoperability, for: "A backup with data")
     }
 
     private func producer(ofRunning id: BackupID) async throws -> BackupProducer {

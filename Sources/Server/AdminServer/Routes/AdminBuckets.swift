@@ -48,7 +48,6 @@ struct AdminBuckets: AdminHandlers {
     }
 
     private func list(owner: String?, after: String) async throws -> BucketList {
-        try await requireUsage()
         if let owner, !context.access.userExists(owner) {
             throw S3Error(.invalidRequest, "There is no user '\(owner.printable)'.")
         }
@@ -58,12 +57,7 @@ struct AdminBuckets: AdminHandlers {
     }
 
     private func bucket(_ name: String) async throws -> BucketInfo {
-        try await requireUsage()
-        return try await context.objects.bucket(name)
-    }
-
-    private func requireUsage() async throws {
-        try await context.require(FeatureVersion.recovery, for: "Bucket usage")
+        try await context.objects.bucket(name)
     }
 
     private func reports(of buckets: [BucketInfo]) async throws -> [BucketReport] {

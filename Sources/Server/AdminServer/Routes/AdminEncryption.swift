@@ -14,7 +14,6 @@ struct AdminEncryption: AdminHandlers {
     func register(in router: inout AdminRouter) {
         router.on(adminAPI.encryption.show) { _ in status }
         router.on(adminAPI.encryption.adopt) { _ in
-            try await context.require(FeatureVersion.recovery, for: "Adopting an encryption key")
             try await controller.adopt()
             return status
         }

@@ -58,7 +58,6 @@ struct AdminErasure: AdminHandlers {
     /// - Returns: Notes for the operator.
     private func set(_ change: ErasurePolicyChange, isForced: Bool) async throws -> [String] {
         let setting = try Self.setting(of: change)
-        try await context.require(FeatureVersion.interoperability, for: "Erasure coding")
         var command = ProtoSetErasureCoding()
         if let name = change.bucket {
             let response = try await context.system.response(
@@ -92,7 +91,6 @@ struct AdminErasure: AdminHandlers {
     private func control(_ change: ProtoControlConversion.OneOf_Change, _ value: String)
         async throws -> ErasurePolicyReport
     {
-        try await context.require(FeatureVersion.interoperability, for: "Erasure coding")
         try await context.system.propose(.controlConversion(.with { $0.change = change }))
         context.logger.notice("conversion changed by an operator", metadata: ["value": "\(value)"])
         return try await show(isAfterChange: true)

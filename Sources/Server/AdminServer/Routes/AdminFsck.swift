@@ -25,7 +25,6 @@ struct AdminFsck: AdminHandlers {
     }
 
     private func progress() async throws -> FsckProgress {
-        try await context.require(FeatureVersion.recovery, for: "fsck")
         return CensusSummary.progress(try await context.surveyWithLeader())
     }
 
@@ -123,7 +122,6 @@ struct AdminFsck: AdminHandlers {
     private func position<Position: Message>(_ request: FsckCursor) async throws -> (
         RangeID, Position
     ) {
-        try await context.require(FeatureVersion.recovery, for: "fsck")
         guard let first = ranges.first else { throw S3Error.noContact }
         guard let cursor = request.cursor else { return (first, Position()) }
         let fields = cursor.split(separator: ":", omittingEmptySubsequences: false)

@@ -45,7 +45,6 @@ struct AdminHold: AdminHandlers {
 
     private func set(_ request: NewHold) async throws -> HoldStatus {
         let reason = try Self.reason(in: request)
-        try await context.require(FeatureVersion.recovery, for: "The hold")
         let revision = try await context.system.propose(.setHold(.with { $0.reason = reason }))
         context.logger.notice("hold set by an operator", metadata: ["reason": "\(reason)"])
         try await context.waitUntilInEffect(revision)
@@ -53,7 +52,6 @@ struct AdminHold: AdminHandlers {
     }
 
     private func release() async throws -> ReleasedHold {
-        try await context.require(FeatureVersion.recovery, for: "The hold")
         let seen = context.follower.state
         let revision = try await context.system.propose(
             .releaseHold(.with { $0.timeline = seen.timeline }))

@@ -31,7 +31,6 @@ struct AdminIAMImport: AdminHandlers {
     private func run(_ call: AdminCall<IAMImportRequest, IAMImportReport>) async throws
         -> IAMImportReport
     {
-        try await context.require(FeatureVersion.interoperability, for: "Importing IAM entities")
         let memory = try await context.objects(for: call.caller).reserveMemory(
             MinIOLimits.memoryBytes)
         defer { withExtendedLifetime(memory) {} }
@@ -106,7 +105,6 @@ struct AdminIAMImport: AdminHandlers {
             now: context.clocks.wall)
         target.rootAccessKey = rootAccessKey
         target.isTakeover = isTakeover
-        target.hasAdminAPI = cluster.featureVersion >= FeatureVersion.integrity
         target.buckets = Array(cluster.bucketsByName.values)
         for (id, record) in cluster.accessKeys {
             var key = ImportKey(record)

@@ -18,7 +18,6 @@ struct AdminKeys: AdminHandlers {
     let logger: Logger
     /// The cluster's state, from this gateway's watch.
     let cluster: @Sendable () -> ClusterState
-    let waitUntil: AccessStore.Wait
     /// Waits, for a limited time, until no gateway serves requests from an older revision.
     let barrier: @Sendable (UInt64) async throws -> Void
     var access: AccessStore?
@@ -45,10 +44,8 @@ struct AdminKeys: AdminHandlers {
         let state = cluster()
         let now = clocks.wall.milliseconds
         var uses = keys.lastUses
-        if state.featureVersion >= FeatureVersion.recovery {
-            let recorded = try await catalogue.query(.listAccessKeyUses(.init())).accessKeyUses.uses
-            uses.merge(recorded.map { ($0.id, $0.timeMs) }, uniquingKeysWith: max)
-        }
+        let recorded = try await catalogue.query(.listAccessKeyUses(.init())).accessKeyUses.uses
+        uses.merge(recorded.map { ($0.id, $0.timeMs) }, uniquingKeysWith: max)
         let directory = try await access?.directory() ?? IAMDirectory()
         let sorted = state.accessKeys.values.sorted {
             ($0.createdMs, $0.id) < ($1.createdMs, $1.id)
@@ -73,14 +70,13 @@ struct AdminKeys: AdminHandlers {
     }
 
     private func create(_ request: NewAccessKey, _ body: [UInt8]) async throws -> CreatedAccessKey {
-        // Release 0.1.0 ignores these on this route, so no client may come to rely on it.
+        // Ignoring these would create an unrestricted key.
         guard JSONShape.names(in: body).isDisjoint(with: ["user", "iamUser", "policy"]) else {
             throw S3Error(
                 .invalidRequest,
                 "Create a key with a user or a policy by POST \(adminAPI.users.createKey["NAME"].target)."
             )
         }
-        if request.expiresSeconds != nil { try await requireExpiry() }
         let (key, created) = try keys.issue(request, now: clocks.wall)
         try await propose(.putAccessKey(.with { $0.key = key }))
         logger.notice("access key created", metadata: ["access.key": "\(created.id)"])
@@ -96,8 +92,7 @@ struct AdminKeys: AdminHandlers {
         var revision: UInt64?
         for key in resealed {
             var command = ProtoSystemCommand.OneOf_Kind.putAccessKey(.with { $0.key = key })
-            if before.featureVersion >= FeatureVersion.integrity,
-                let old = before.accessKeys[key.id],
+            if let old = before.accessKeys[key.id],
                 let secret = keys.decrypt(old.encryptedSecret, context: old.id)
             {
                 // This fails, rather than undo a concurrent change of the secret.
@@ -143,16 +138,9 @@ struct AdminKeys: AdminHandlers {
     }
 
     private func setExpiry(_ id: String, inSeconds seconds: Int64?) async throws {
-        try await requireExpiry()
         let time = try seconds.map { try AccessKeys.expiry(inSeconds: $0, from: clocks.wall) } ?? 0
         try await propose(.setAccessKeyExpiry(.with { ($0.id, $0.expiresMs) = (id, time) }))
         logger.notice("access key expiry changed", metadata: ["access.key": "\(id)"])
-    }
-
-    /// Gateways of release 0.1.0 would keep accepting an expired key.
-    private func requireExpiry() async throws {
-        _ = await waitUntil { $0.featureVersion != 1 }
-        try AdminContext.require(FeatureVersion.recovery, in: cluster(), for: "Key expiry")
     }
 
     /// Changes an access key, and returns when the change is in effect on every gateway.

@@ -24,7 +24,6 @@ struct AdminMigration: AdminHandlers {
         _ handler: @escaping AdminRouter.Handler<Request, MigrationStatus, Void>
     ) -> AdminRouter.Handler<Request, MigrationStatus, MigrationStatus> {
         {
-            try await context.require(FeatureVersion.interoperability, for: "A migration")
             try await handler($0)
             return try await migration.status()
         }

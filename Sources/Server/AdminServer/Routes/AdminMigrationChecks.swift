@@ -29,7 +29,6 @@ struct AdminMigrationChecks: AdminHandlers {
         _ run: @escaping @Sendable (Request) async throws -> Response
     ) -> AdminRouter.Handler<Request, Response, Response> {
         {
-            try await context.require(FeatureVersion.interoperability, for: "A migration")
             do {
                 return try await run($0.body())
             } catch SourceError.unavailable(let reason) {

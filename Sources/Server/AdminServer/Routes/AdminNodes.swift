@@ -108,10 +108,7 @@ private struct MembershipChange {
                 "\(node.name) is a \(node.role.rawValue): it holds no chunks. Stop it, then remove "
                     + "it.")
         }
-        if let shortage = cluster.shortage(
-            without: Set(nodes.map(\.id)),
-            afterConversion: cluster.featureVersion >= FeatureVersion.integrity)
-        {
+        if let shortage = cluster.shortage(without: Set(nodes.map(\.id)), afterConversion: true) {
             throw Self.refused("Without \(name) \(shortage).")
         }
     }

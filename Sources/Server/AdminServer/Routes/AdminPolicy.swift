@@ -13,7 +13,6 @@ struct AdminPolicy: AdminHandlers {
     func register(in router: inout AdminRouter) {
         router.on(adminAPI.policy.explain) {
             let query = try $0.body()
-            try await context.require(FeatureVersion.recovery, for: "Explaining a policy")
             return try await explain(query)
         }
     }

@@ -33,9 +33,6 @@ struct AdminRepair: AdminHandlers {
                             .repairStatus, to: node, ProtoRepairStatusRequest(), deadline: deadline)
                         return (node, .reply(reply))
                     } catch {
-                        if case .remote(let failure) = error, failure.code == .unknownMethod {
-                            return (node, .missing("runs an older release"))
-                        }
                         return (node, .missing("did not respond"))
                     }
                 }

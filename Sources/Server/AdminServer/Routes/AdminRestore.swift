@@ -47,7 +47,6 @@ struct AdminRestore: AdminHandlers {
             async throws -> Void
     ) -> AdminRouter.Handler<ProtobufBody, ProtobufBody, Reply.Body> {
         {
-            try await context.require(FeatureVersion.interoperability, for: "A restore")
             guard let request = try? ProtoRestoreRequest(serializedBytes: $0.bytes),
                 request.chunks.count <= RestoreLimits.chunksMax, request.consumers.count <= 2,
                 request.change.append.records.count <= RestoreLimits.recordsMax

@@ -10,7 +10,6 @@ struct AdminSalvage: AdminHandlers {
     func register(in router: inout AdminRouter) {
         router.on(adminAPI.salvage.start) {
             let request = try $0.body()
-            try await context.require(FeatureVersion.recovery, for: "Salvage")
             return try await salvage.start(request, for: $0.caller.client)
         }
         router.on(adminAPI.salvage.poll) { try await salvage.page(for: $0.body()) }

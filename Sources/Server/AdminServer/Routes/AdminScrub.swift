@@ -85,12 +85,6 @@ struct AdminScrub: AdminHandlers {
             report.bytesPerSecond = reply.bytesPerSecond
         } catch {
             report.error = "\(error)"
-            if case WireError.remote(let failure) = error as any Error,
-                failure.code == .unknownMethod, node.featureVersionMax < FeatureVersion.recovery
-            {
-                report.state = .unsupported
-                report.error = "it runs an older release, which scrubs weekly: upgrade it"
-            }
         }
         return report
     }

@@ -52,9 +52,7 @@ struct AdminSettings: AdminHandlers {
             defaultObjectOwnership: state.defaultObjectOwnership.isEmpty
                 ? "none" : state.defaultObjectOwnership,
             coordinators: coordinators.sorted { $0.label < $1.label })
-        if state.featureVersion >= FeatureVersion.undo {
-            settings.undoWindowMilliseconds = state.undoWindowMilliseconds
-        }
+        settings.undoWindowMilliseconds = state.undoWindowMilliseconds
         let report = StatusReport.make(survey)
         settings.replicationChange = report.replicationChange
         settings.redundancyNotes = ReplicationSurvey(state).notes(report)
@@ -65,7 +63,6 @@ struct AdminSettings: AdminHandlers {
         let name: String
         let value: String
         var command: ProtoSystemCommand.OneOf_Kind
-        var version = FeatureVersion.recovery
         let change = try Self.change(in: body)
         switch change {
         case .repairDelay(let delay):
@@ -74,7 +71,6 @@ struct AdminSettings: AdminHandlers {
         case .undoWindow(let window):
             (name, value) = ("UNDO_WINDOW", UndoWindow.format(window))
             command = .setUndoWindow(.with { $0.windowMs = window })
-            version = FeatureVersion.undo
         case .blockPublicAccess(let isBlocked):
             (name, value) = ("BLOCK_PUBLIC_ACCESS", "\(isBlocked)")
             command = .setPublicAccessBlocked(.with { $0.isBlocked = isBlocked })
@@ -82,13 +78,10 @@ struct AdminSettings: AdminHandlers {
             name = "DEFAULT_OBJECT_OWNERSHIP"
             value = ownership?.rawValue ?? "none"
             command = .setDefaultOwnership(.with { $0.ownership = ownership?.rawValue ?? "" })
-            version = FeatureVersion.interoperability
         case .replicationFactor(let factor, _):
             (name, value) = ("REPLICATION_FACTOR", "\(factor)")
             command = .raiseReplication(.with { $0.factor = UInt32(factor) })
-            version = FeatureVersion.interoperability
         }
-        try await context.require(version, for: "Changing \(name)")
         if case .replicationFactor(let factor, let isForced) = change {
             // A node that has just become ready may not have reported its free space yet.
             _ = await context.follower.wait(atMost: Self.newNodeWait) {
@@ -97,7 +90,6 @@ struct AdminSettings: AdminHandlers {
             }
             let state = try await context.surveyWithLeader().state
             if factor < state.targetReplicationFactor {
-                try await context.require(FeatureVersion.integrity, for: "Lowering \(name)")
                 command = .raiseReplication(
                     .with { ($0.factor, $0.mayLower) = (UInt32(factor), true) })
             }

@@ -40,7 +40,7 @@ package struct AdminTraffic: AdminHandlers {
         return report
     }
 
-    /// - Returns: `nil` if it does not respond, or runs release 0.1.0.
+    /// - Returns: `nil` if it does not respond.
     private func queryGateway(_ node: ClusterState.Node) async -> TrafficReport.Gateway? {
         do {
             let reply = try await context.pool.call(

@@ -24,14 +24,6 @@ struct AdminUpgrade: AdminHandlers {
     private func finalize() async throws -> UpgradeReport {
         let before = try await status()
         guard before.isPending else { return before }
-        // Checked here as well, because a leader of release 0.1.0 does not know the request.
-        guard before.blockers.isEmpty else {
-            throw S3Error(
-                .invalidRequest,
-                "These nodes do not support feature version \(before.targetFeatureVersion): "
-                    + "\(before.blockers.joined(separator: ", ")). Upgrade them, or remove them "
-                    + "if they are gone.")
-        }
         let revision = try await context.control(.finalizeUpgrade)
         context.logger.notice(
             "upgrade finalized by an operator",
@@ -44,7 +36,7 @@ struct AdminUpgrade: AdminHandlers {
 extension UpgradeReport {
     /// - Returns: `nil` without a report from the leader.
     init?(_ survey: ClusterSurvey) {
-        guard let leader = survey.leader else { return nil }
+        guard let leader = survey.leader, leader.hasUpgrade else { return nil }
         // Use the leader's node records, because its decision is based on them.
         let nodes = leader.state.nodes.compactMap { ClusterState.Node($0) }
         let labels = Dictionary(nodes.map { ($0.id, $0.name) }) { first, _ in first }
@@ -55,15 +47,7 @@ extension UpgradeReport {
             if node.role == .gateway, isStopped { return false }
             return node.membership == .member || node.membership == .draining
         }
-        var status = leader.upgrade
-        if !leader.hasUpgrade {
-            // Release 0.1.0 reports no version. A later leader omits only this, while it changes.
-            guard leader.state.featureVersion == 0 else { return nil }
-            let target = max(FeatureVersion.current, counted.map(\.featureVersionMax).max() ?? 0)
-            status.activeVersion = UInt32(FeatureVersion.firstRelease)
-            status.targetVersion = UInt32(target)
-            status.blockers = counted.filter { $0.featureVersionMax < target }.map(\.id.data)
-        }
+        let status = leader.upgrade
         self.init(
             active: Int(status.activeVersion), target: Int(status.targetVersion),
             blockers: status.blockers.compactMap { NodeID(bytes: $0) }

@@ -31,7 +31,6 @@ extension AdminUsers {
         if let problem = limits.problem {
             throw S3Error(.invalidRequest, "Nothing was changed: \(problem).")
         }
-        try await context.require(FeatureVersion.interoperability, for: "A limit for an account")
         let revision = try await context.system.propose(
             .setAccountLimits(.with { ($0.account, $0.limits) = (name, limits) }))
         func text(_ limit: UInt64?) -> Logger.MetadataValue { limit.map { "\($0)" } ?? "none" }
@@ -47,7 +46,6 @@ extension AdminUsers {
     /// Leaves the usage out while a range is unavailable: accounts can be managed without it.
     func addingUsage(to users: [UserReport]) async -> [UserReport] {
         let (state, names) = (context.follower.state, Set(users.map(\.name)))
-        guard state.featureVersion >= FeatureVersion.recovery else { return users }
         let buckets = state.bucketsByName.values.map { BucketInfo($0) }
             .filter { names.contains($0.user) }
         var bytes: [String: UInt64] = [:]

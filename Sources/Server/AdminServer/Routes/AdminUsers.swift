@@ -100,7 +100,6 @@ struct AdminUsers: AdminHandlers {
         guard name != UserName.builtIn else {
             throw S3Error(.invalidRequest, "The built-in user cannot be changed.")
         }
-        try await context.require(FeatureVersion.recovery, for: "A user")
         let result = try await context.system.result(of: command)
         if result.failure == .preconditionFailed, case .createUser(let user) = command {
             throw S3Error(
@@ -132,7 +131,6 @@ struct AdminUsers: AdminHandlers {
         if let policy = request.policy {
             try await context.access.admit(try Policy(Array(policy.utf8), kind: .key), keys: keys)
         }
-        try await context.require(FeatureVersion.recovery, for: "A key with a user or a policy")
         var (key, created) = try keys.issue(request, now: context.clocks.wall)
         if let name = request.iamUser { key.iamUser = try await iamUser(name, of: user).id }
         let command = ProtoCreateAccessKey.with {
@@ -148,7 +146,6 @@ struct AdminUsers: AdminHandlers {
     }
 
     private func iamUser(_ name: String, of account: String) async throws -> IAMEntity {
-        try await context.require(FeatureVersion.interoperability, for: "A key of an IAM user")
         let entities = try await context.access.directory()[account: account]
         guard let user = entities.entity(.user, named: name) else {
             throw S3Error(

@@ -31,16 +31,9 @@ struct CatalogueDisks {
         }
         // Its successor may be running already.
         let isDraining: Bool = leaving.allSatisfy { $0.membership == .draining }
-        let remedy: String
-        if cluster.featureVersion < FeatureVersion.integrity {
-            remedy = "finalize the upgrade first"
-        } else if coordinators.count < 3
-            || spare < moving && !(isDraining && coordinators.count > 3)
-        {
-            remedy = "add disks until three others can hold a replica each"
-        } else {
-            return nil
-        }
+        guard coordinators.count < 3 || spare < moving && !(isDraining && coordinators.count > 3)
+        else { return nil }
+        let remedy = "add disks until three others can hold a replica each"
         return "\(Self.contents(of: replica)), which cannot be moved: \(remedy). To move only its "
             + "chunks and keep the disk mounted, add --chunks-only."
     }

@@ -115,7 +115,6 @@ struct AdminTargets: AdminHandlers {
     // MARK: Changes
 
     func add(_ name: String, _ change: TargetChange) async throws -> TargetReport {
-        try await context.require(FeatureVersion.interoperability, for: "A target")
         let exists = S3Error(
             .invalidRequest, "The target exists already. Change it with `dstnode target update`.")
         if try await directory.states().contains(where: { $0.target.name == name }) { throw exists }
@@ -135,9 +134,7 @@ struct AdminTargets: AdminHandlers {
             oldURL = $0.url
             secret = try await apply(change, to: &$0)
         }
-        if target.url != oldURL, context.follower.state.featureVersion >= FeatureVersion.integrity {
-            try await monitor.recheck(target: name)
-        }
+        if target.url != oldURL { try await monitor.recheck(target: name) }
         var report = try report(of: target)
         report.signingSecret = secret
         return report
@@ -158,12 +155,6 @@ struct AdminTargets: AdminHandlers {
             if change.secrets?.isEmpty != false { throw error }
         }
         let edit = try TargetEdit(change, to: before) { WebhookSignature.newSecret() }
-        if edit.definition.option(S3TargetSettings.tagsOption) != nil {
-            try await context.require(FeatureVersion.integrity, for: "The option tags")
-        }
-        if let option = edit.definition.minIOOption {
-            try await context.require(FeatureVersion.upkeep, for: "The option \(option)")
-        }
         target = try directory.encrypt(edit.definition)
         guard try target.serializedData().count <= AdminLimits.targetBytesMax else {
             throw InvalidTarget(

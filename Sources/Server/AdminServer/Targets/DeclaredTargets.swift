@@ -42,17 +42,12 @@ package final class DeclaredTargets: Sendable {
         var lastReason = ""
         while true {
             do {
-                try await context.require(FeatureVersion.upkeep, for: "MINIO_NOTIFY_")
                 for (name, change) in changes.sorted(by: { $0.key < $1.key }) {
                     try await apply(change, to: name, context, delivery)
                 }
                 return isPending.store(false, ordering: .releasing)
             } catch {
                 try Task.checkCancellation()
-                // A rolling upgrade continues only once this node is ready.
-                if (2..<FeatureVersion.upkeep).contains(context.follower.state.featureVersion) {
-                    isPending.store(false, ordering: .releasing)
-                }
                 let reason = Provisioner.s3Error(error).message
                 if exchange(&lastReason, with: reason) != reason {
                     context.logger.warning(

@@ -39,16 +39,12 @@ package struct DeliveryMonitor: Sendable {
         }
     }
 
-    /// Empty before feature version 4.
     func survey(within timeout: TimeAmount? = nil) async throws
         -> DeliverySurvey
     {
         var log = delivery.log
         if let timeout { log.timeoutMilliseconds = UInt64(timeout.nanoseconds / 1_000_000) }
-        var consumers: [ProtoConsumer] = []
-        if follower.state.featureVersion >= FeatureVersion.interoperability {
-            consumers = try await log.allConsumers()
-        }
+        let consumers = try await log.allConsumers()
         return DeliverySurvey(
             targets: try await delivery.targets.states(),
             consumers: consumers.filter { $0.spec.kind != .watch },

@@ -126,11 +126,6 @@ struct TargetEdit {
     }
 }
 
-extension TargetDefinition {
-    /// One of its options that needs feature version 6.
-    var minIOOption: String? { EventSinkSchema.minIOOptions.first { option($0) != nil } }
-}
-
 extension TargetType {
     package var stored: ProtoTargetType {
         switch self {

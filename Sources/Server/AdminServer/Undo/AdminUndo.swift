@@ -43,7 +43,6 @@ struct AdminUndo: AdminHandlers {
     // MARK: Listing
 
     private func buckets(_ query: S3Query) async throws -> UndoBucketList {
-        try await context.require(FeatureVersion.undo, for: "Undo")
         let from: UInt64 = try query["after"].map { try UndoCursor.id($0) } ?? 0
         let since: Int64 = try since(in: query)
         let list: ProtoHistoryList = try await context.objects.checkedQuery(
@@ -193,7 +192,6 @@ struct AdminUndo: AdminHandlers {
                 "A bucket's window is default, or \(UndoWindow.rule); "
                     + "'\(text.prefix(100).printable)' is not.")
         }
-        try await context.require(FeatureVersion.undo, for: "Undo")
         try await call.audit("dstnode undo window \(Self.quoted(call.name)) \(Self.quoted(text))")
         guard let subject = try await subjects.live(call.name) else { throw S3Error(.noSuchBucket) }
         let window: Int64 = change.hasWindowMs ? change.windowMs : state.undoWindowMilliseconds

@@ -84,7 +84,6 @@ struct UndoSubjects: Sendable {
     ///
     /// - Parameter id: Narrows them down to one.
     func all(named name: String, id: UInt64?) async throws -> [UndoSubject] {
-        try await context.require(FeatureVersion.undo, for: "Undo")
         let present: UndoSubject? = try await live(name)
         if let present, present.history.id == id { return [present] }
         var deleted: [ProtoHistory] = []

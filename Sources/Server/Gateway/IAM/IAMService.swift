@@ -25,7 +25,6 @@ struct IAMService: Sendable {
         audit: RequestAudit?,
         caller: () async throws -> IAMCaller
     ) async throws -> [IAMField]? {
-        try await access.require("IAM", version: FeatureVersion.interoperability)
         let account = request.account.map { access.account(nameOrID: $0) ?? $0 } ?? ownAccount
         let directory = try await access.directory()
         var call = try authorized(

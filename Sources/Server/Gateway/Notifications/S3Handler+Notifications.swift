@@ -12,13 +12,9 @@ import S3
 
 /// A bucket's notification configuration, and MinIO's stream of its events.
 extension S3Handler {
-    var hasChangeLog: Bool { access.featureVersion >= FeatureVersion.interoperability }
-
     func getBucketNotification(_ request: S3Request) async throws -> Reply {
         let bucket = try request.bucketAccess()
-        let stored =
-            mayHaveNotifications(bucket)
-            ? try await request.objects.consumerDocument(.notification, of: bucket.info.id) : nil
+        let stored = try await request.objects.consumerDocument(.notification, of: bucket.info.id)
         return .xml(200, stored ?? NotificationConfiguration().document)
     }
 
@@ -30,8 +26,6 @@ extension S3Handler {
         }
         var consumers: [ProtoConsumerSpec] = []
         if !wanted.isEmpty {
-            try await access.require(
-                "A notification configuration", version: FeatureVersion.interoperability)
             let targets = try await features.delivery?.targets.states().map(\.target) ?? []
             consumers = try wanted.consumers(of: bucket.info, targets: targets)
             for target in targets {
@@ -40,19 +34,12 @@ extension S3Handler {
                 try request.authorize(notifying: &consumers[index], target)
             }
             try await nameRequesters(request)
-        } else if !mayHaveNotifications(bucket) {
-            return Reply(200)
         }
         try await request.grant.checkBeforeCommit()
         try await request.objects.setConsumers(
             consumers, kind: .notification, document: wanted.isEmpty ? [] : wanted.document,
             of: bucket.info.id)
         return Reply(200)
-    }
-
-    /// Another gateway may have seen the feature version first.
-    private func mayHaveNotifications(_ bucket: BucketAccess) -> Bool {
-        hasChangeLog || bucket.content(of: .namesRequesters) != nil
     }
 
     /// Makes every gateway pass ``S3Request/requester(of:)`` to the bucket's change log.
@@ -70,7 +57,6 @@ extension S3Handler {
     }
 
     func listenBucketNotification(_ request: S3Request) async throws -> Reply {
-        try await access.require("Listening for events", version: FeatureVersion.interoperability)
         guard let listeners = features.listeners else { throw S3Error(.notImplemented) }
         let stream = try await EventStream(
             try ListenRequest(request.query), on: try request.bucketAccess().info,

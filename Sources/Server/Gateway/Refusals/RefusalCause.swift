@@ -57,9 +57,7 @@ enum RefusalCause: Hashable, Sendable {
         switch self {
         case .memory: "Raise GATEWAY_MEMORY, or add gateways"
         case .requestLimit: "Add gateways, or lower the clients' concurrency"
-        case .clockAhead:
-            "Check NTP on this gateway and the coordinators. If their clocks ran ahead earlier, "
-                + "finish the upgrade: see `dstnode upgrade status`"
+        case .clockAhead: "Check NTP on this gateway and the coordinators"
         case .chunkTooOld: "Check NTP on this gateway, upload in smaller parts, or raise SWEEP_AGE"
         case .signIn: "Check the log of the provider, and the network from this gateway to it"
         case .migrationSource:

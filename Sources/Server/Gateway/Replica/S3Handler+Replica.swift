@@ -12,23 +12,18 @@ extension S3Handler {
     /// Adds the headers by which a source recognizes this kind of destination.
     func announcingReplicas(_ reply: Reply, _ request: S3Request) throws(S3Error) -> Reply {
         guard request.user != nil, let version = HTTPField.Name(ReplicaProtocol.versionHeader),
-            let bucket = HTTPField.Name(ReplicaProtocol.bucketHeader)
-        else { return reply }
-        let isActive = access.featureVersion >= FeatureVersion.interoperability
-        var reply = reply
-        reply.fields[version] = "\(isActive ? ReplicaProtocol.version : 0)"
-        reply.fields[bucket] = try request.bucketAccess().info.id.description
-        if access.featureVersion >= FeatureVersion.integrity,
+            let bucket = HTTPField.Name(ReplicaProtocol.bucketHeader),
             let timeline = HTTPField.Name(ReplicaProtocol.timelineHeader)
-        {
-            reply.fields[timeline] = "\(access.timeline)"
-        }
+        else { return reply }
+        var reply = reply
+        reply.fields[version] = "\(ReplicaProtocol.version)"
+        reply.fields[bucket] = try request.bucketAccess().info.id.description
+        reply.fields[timeline] = "\(access.timeline)"
         return reply
     }
 
     func replicate(_ action: ReplicaAction, _ request: S3Request) async throws -> Reply {
         guard request.user != nil else { throw S3Error(.accessDenied) }
-        try await access.require("Replication", version: FeatureVersion.interoperability)
         switch action {
         case .put: try await putReplica(request)
         case .open: return try await openReplicaUpload(request)
@@ -100,11 +95,6 @@ extension S3Handler {
             in: try request.bucketAccess().info)
         guard replica.replica.head.etag.isEmpty == (action == .marker) || action == .delete else {
             throw S3Error(.invalidRequest, "A version has an ETag, and a delete marker has none.")
-        }
-        if replica.replica.head.headers.storageClass != nil,
-            access.featureVersion < FeatureVersion.integrity
-        {
-            throw S3Error.needsVersion(FeatureVersion.integrity, for: "A storage class")
         }
         let permissions = try ReplicaPermissions(request, replica.replica)
         try permissions.require(for: action)

@@ -40,10 +40,7 @@ final class AccessKeyUseReporter: Sendable {
     }
 
     private func report(notWithin interval: Int64) async {
-        let follower = context.follower
-        guard follower.isFresh, follower.state.featureVersion >= FeatureVersion.recovery else {
-            return
-        }
+        guard context.follower.isFresh else { return }
         let uses = keys.lastUses
         let now = Int64(context.clocks.monotonic.milliseconds)
         let due = reported.withLock { reported in

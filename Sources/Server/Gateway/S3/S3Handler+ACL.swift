@@ -35,7 +35,6 @@ extension S3Handler {
         let wanted = try ACLRequest(request.headers, body: try await document(of: request))
         let rules = try aclRules(of: request.bucketAccess())
         try await request.exchange.grant?.checkBeforeCommit()
-        guard access.isActive else { return try await keepObjectACL(request, wanted, rules) }
         let address = try request.address()
         let info = try await request.objects.changeAccess(
             of: address, checksTags: request.checksTags, authorize: request.objectCheck
@@ -56,40 +55,19 @@ extension S3Handler {
         return reply
     }
 
-    /// Before the upgrade is finished, every object is private. Accepts a request to leave it so,
-    /// which s3cmd sends after each copy.
-    private func keepObjectACL(
-        _ request: S3Request, _ wanted: ACLRequest, _ rules: ACLRules
-    ) async throws -> Reply {
-        var head = HeadRequest(try request.address())
-        head.authorize = request.objectCheck
-        _ = try await request.objects.head(head)
-        guard case .success(nil) = Result(catching: { try rules.replacingObject(nil, by: wanted) })
-        else { throw S3Error.needsVersion(FeatureVersion.recovery, for: "An ACL") }
-        return Reply(200)
-    }
-
     /// The owner and the grants of the object that a request creates; `nil` for the bucket's owner
     /// and private.
-    func newObjectAccess(_ request: S3Request) async throws -> ProtoObjectAccess? {
+    func newObjectAccess(_ request: S3Request) throws -> ProtoObjectAccess? {
         let wanted = try ACLRequest.parse(request.headers)
         let bucket = try request.bucketAccess()
-        if wanted?.isCannedForOwners == false { try await access.require("An ACL") }
         return try aclRules(of: bucket).newObject(wanted, writer: request.user)
             .map(ProtoObjectAccess.init)
     }
 
     /// The ACL and the ownership controls that CreateBucket asks for.
-    func newBucketDocuments(_ request: S3Request, owner: String) async throws -> [ProtoDocument] {
+    func newBucketDocuments(_ request: S3Request, owner: String) throws -> [ProtoDocument] {
         let wanted = try ACLRequest.parse(request.headers)
         let ownership = try ObjectOwnership.parse(request.headers) ?? access.defaultOwnership
-        await access.waitForFirstVersion()
-        if wanted?.isCannedForOwners == false { try await access.require("An ACL") }
-        if let ownership, ownership != .bucketOwnerEnforced {
-            try await access.require("The object ownership \(ownership.rawValue)")
-        }
-        // A bucket from before the upgrade is private and BucketOwnerEnforced without documents.
-        guard access.isActive else { return [] }
         let rules = aclRules(owner: owner, ownership: ownership, block: nil)
         var change = DocumentChange()
         change.put[.acl] = try rules.newBucket(wanted)?.document

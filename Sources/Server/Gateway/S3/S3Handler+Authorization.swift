@@ -89,13 +89,13 @@ extension S3Handler {
         try HeaderRules.check(headers, of: operation, method: call.head.method)
         request.encryption = try EncryptionHeaders(headers, of: operation)
         if request.encryption.asksForKMS || request.encryption.hasKey {
-            try await checkEncryption(of: request, operation)
+            try checkEncryption(of: request, operation)
         }
         if request.user == nil {
             try context.admitAnonymous(request, isTransfer: operation.isTransfer)
         }
         try await call.audit?.admit()
-        if let requester = request.requester(of: operation), hasChangeLog {
+        if let requester = request.requester(of: operation) {
             request.updateCaller { $0.requester = requester }
         }
         let value: Value
@@ -225,9 +225,8 @@ extension S3Handler {
         try authorizeSource(operation, request)
     }
 
-    /// Before the upgrade is finished, there is no retention to bypass.
     func asksToBypass(_ request: S3Request) throws(S3Error) -> Bool {
-        try ObjectLockHeaders.bypassesGovernance(request.headers) && access.isActive
+        try ObjectLockHeaders.bypassesGovernance(request.headers)
     }
 
     /// An operation on an existing object. A body that conditions may ask about is read here:

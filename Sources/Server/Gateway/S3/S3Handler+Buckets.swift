@@ -81,7 +81,6 @@ extension S3Handler {
                 "The \(wanted) location constraint is incompatible for the region specific "
                     + "endpoint this request was sent to.")
         }
-        await access.waitForFirstVersion()
         try await create(name, owner: user, request)
         var reply = Reply(200)
         reply.fields.append(HTTPField(name: .location, value: "/\(name)"))
@@ -89,16 +88,15 @@ extension S3Handler {
     }
 
     private func create(_ name: String, owner: String, _ request: S3Request) async throws {
-        var documents = try await newBucketDocuments(request, owner: owner)
+        var documents = try newBucketDocuments(request, owner: owner)
         if !request.newBucket.tags.isEmpty {
-            try await access.require("Bucket tagging")
             documents += DocumentChange.put(.tagging, request.newBucket.tags.document).documents
         }
         let namesACL = try ACLRequest.parse(request.headers) != nil
         // DEFAULT_OBJECT_OWNERSHIP is not something that a repeated request asks for.
         let namesOwnership = try ObjectOwnership.parse(request.headers) != nil
         let requested = documents.filter { namesOwnership || $0.kind != .ownershipControls }
-        let withLock = try await enablesObjectLock(request)
+        let withLock = try ObjectLockHeaders.enablesLock(request.headers)
         let bucket: BucketInfo
         do {
             bucket = try await request.objects.createBucket(

@@ -10,11 +10,10 @@ import S3
 extension S3Handler {
     /// Refuses the encryption headers of an authorized request unless this gateway and the bucket
     /// accept them.
-    func checkEncryption(of request: S3Request, _ operation: S3Operation) async throws(S3Error) {
+    func checkEncryption(of request: S3Request, _ operation: S3Operation) throws(S3Error) {
         let headers = request.encryption
-        if headers.asksForKMS { _ = try await requireKMS() }
+        if headers.asksForKMS { _ = try requireKMS() }
         guard headers.hasKey else { return }
-        try await access.require("A customer-provided encryption key")
         guard request.exchange.isSecure || configuration.settings[.http.customerKeysOverHTTP] else {
             throw S3Error(
                 .invalidArgument,
@@ -31,8 +30,7 @@ extension S3Handler {
         }
     }
 
-    private func requireKMS() async throws(S3Error) -> KMSService {
-        try await access.require("SSE-KMS", version: FeatureVersion.interoperability)
+    private func requireKMS() throws(S3Error) -> KMSService {
         guard let kms = features.kms else { throw .kmsNotConfigured }
         return kms
     }
@@ -46,10 +44,9 @@ extension S3Handler {
     }
 
     func putBucketEncryption(_ request: S3Request) async throws -> Reply {
-        try await access.require("A bucket encryption configuration")
         let encryption = try BucketEncryption(
             document: try await settings(of: request, bytesMax: BucketEncryption.bytesMax))
-        if let kms = encryption.kms { _ = try await requireKMS().rules.name(of: kms.keyID) }
+        if let kms = encryption.kms { _ = try requireKMS().rules.name(of: kms.keyID) }
         try await changeDocuments(request) { _ in .put(.encryption, encryption.document) }
         return Reply(200)
     }

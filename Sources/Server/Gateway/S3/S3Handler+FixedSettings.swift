@@ -15,8 +15,6 @@ extension S3Handler {
         let value = try setting.offValue(
             in: try await settings(of: request, bytesMax: BucketSetting.bytesMax))
         if setting == .accelerate, let value {
-            try await access.require(
-                "An acceleration status", version: FeatureVersion.interoperability)
             try await changeDocuments(request) { _ in .put(.acceleration, Array(value.utf8)) }
         }
         return Reply(200)

@@ -19,7 +19,6 @@ extension S3Handler {
     private func postObject(_ exchange: Exchange, bucket: String, _ audit: RequestAudit?)
         async throws -> Reply
     {
-        try await access.require("An upload by a form")
         try HeaderRules.check(exchange.head.headers, of: .postObject, method: "POST")
         let bodyBytes = try BodyProtection(exchange.head.headers, payload: .unsigned).bytes
         let (form, decoder) = try await context.beforeAuthentication(exchange) {
@@ -38,7 +37,7 @@ extension S3Handler {
                 try size.check(atLeast: bodyBytes - framingMax)
             }
             let protection = try BodyProtection(request.headers, payload: .unsigned)
-            var put = try await putRequest(request, length: nil, protectedBy: protection)
+            var put = try putRequest(request, length: nil, protectedBy: protection)
             put.lengthMax = bodyBytes
             let body = FormFileSource(exchange, decoder, size: size)
             return (try await request.objects.put(put, body: body), request)

@@ -24,26 +24,19 @@ extension S3Handler {
     }
 
     func putBucketLifecycle(_ request: S3Request) async throws -> Reply {
-        try await access.require("A lifecycle configuration")
         let bytesMax = LifecycleConfiguration.bytesMax
         let sent = try await settings(of: request, bytesMax: bytesMax)
         let lifecycle = try LifecycleConfiguration(
             document: sent, isLenient: configuration.isLenient
         ) { _ in UUID().uuidString.lowercased() }
         try request.authorize(lifecycle)
-        let version = FeatureVersion.interoperability
-        if lifecycle.hasRuleWithoutFilter {
-            try await access.require("A lifecycle rule without a Filter", version: version)
-        }
         let document = lifecycle.document
         guard document.count <= bytesMax else {
             throw S3Error(
                 .maxMessageLengthExceeded,
                 "With its rule ids, the document is too large: the limit is \(bytesMax) bytes.")
         }
-        // Release 0.2.0 accepts the header, and reports the default.
-        let wanted = try TransitionMinimum(request.headers)
-        let minimum = access.featureVersion >= version ? wanted : .standard
+        let minimum = try TransitionMinimum(request.headers)
         try await changeDocuments(request) { bucket in
             var change = DocumentChange.put(.lifecycle, document)
             if minimum != .standard {

@@ -10,17 +10,18 @@ import S3
 extension S3Handler {
     func createUpload(_ request: S3Request) async throws -> Reply {
         var create = CreateUploadRequest(try request.address(), owner: request.proof.accessKey)
-        create.attributes = try await attributes(of: request)
-        create.access = try await newObjectAccess(request)
-        create.tags = try await newTags(request)
-        create.protection = try await newProtection(request)
+        create.attributes = attributes(of: request)
+        create.access = try newObjectAccess(request)
+        create.tags = try newTags(request)
+        create.protection = try newProtection(request)
         create.customerKey = request.customerKey
         create.kms = try request.kmsOptions()
         create.kmsKeys = kmsKeys(for: request)
-        let kept = try await headersToKeep(of: request)
-        if access.isActive { (create.initiator, create.policyHeaders) = (request.initiator, kept) }
+        (create.initiator, create.policyHeaders) = (
+            request.initiator, try headersToKeep(of: request)
+        )
         let algorithm = try request.checksumAlgorithm()
-        create.checksum = try await storable(algorithm)
+        create.checksum = algorithm.map { ObjectChecksum.Algorithm($0) }
         create.checksumType = try request.checksumType()
         let result = try await request.objects.createUpload(create)
         request.audit?.created(result.upload)
@@ -52,7 +53,7 @@ extension S3Handler {
         put.customerKey = request.customerKey
         put.kmsKeys = kmsKeys(for: request)
         put.contentMD5 = protection.md5
-        put.checksum = try await storable(protection.algorithm)
+        put.checksum = protection.algorithm.map { ObjectChecksum.Algorithm($0) }
         put.declaredChecksum = protection.checksum.map { ObjectChecksum($0) }
         let part = try await request.objects.putPart(
             put, body: RequestBodySource(request.exchange, request.proof, protection))

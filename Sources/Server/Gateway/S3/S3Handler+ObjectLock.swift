@@ -20,7 +20,6 @@ extension S3Handler {
     }
 
     func putObjectLockConfiguration(_ request: S3Request) async throws -> Reply {
-        try await access.require("Object lock")
         let configuration = try ObjectLockConfiguration(
             document: try await settings(of: request, bytesMax: ObjectLockConfiguration.bytesMax))
         try await request.grant.checkBeforeCommit()
@@ -28,13 +27,6 @@ extension S3Handler {
             defaultRetention: configuration.defaultRetention?.stored,
             of: try request.bucketAccess().info)
         return Reply(200)
-    }
-
-    /// Whether a CreateBucket asks for object lock.
-    func enablesObjectLock(_ request: S3Request) async throws(S3Error) -> Bool {
-        guard try ObjectLockHeaders.enablesLock(request.headers) else { return false }
-        try await access.require("Object lock")
-        return true
     }
 
     // MARK: Objects
@@ -47,7 +39,6 @@ extension S3Handler {
     }
 
     func putObjectRetention(_ request: S3Request) async throws -> Reply {
-        try await access.require("Object lock")
         let retention = try Retention.parse(document: request.document, now: clocks.wall)
         try await request.grant.checkBeforeCommit()
         return Self.changed(
@@ -65,7 +56,6 @@ extension S3Handler {
     }
 
     func putObjectLegalHold(_ request: S3Request) async throws -> Reply {
-        try await access.require("Object lock")
         let hold = try LegalHold(document: request.document)
         try await request.grant.checkBeforeCommit()
         return Self.changed(
@@ -75,15 +65,9 @@ extension S3Handler {
     }
 
     /// The lock of the version that a request creates. A copy does not inherit its source's.
-    func newProtection(_ request: S3Request) async throws(S3Error) -> ObjectProtection {
+    func newProtection(_ request: S3Request) throws(S3Error) -> ObjectProtection {
         let lock = try ObjectLockHeaders(request.headers, now: clocks.wall)
         var protection = ObjectProtection()
-        // `OFF` asks for no protection, and so needs no feature.
-        if lock.retention != nil || lock.legalHold == .on {
-            try await access.require("Object lock")
-        } else if lock.isEmpty || !access.isActive {
-            return protection
-        }
         protection.retention = lock.retention?.stored
         protection.legalHold = lock.legalHold.map { $0 == .on }
         return protection

@@ -78,48 +78,34 @@ extension S3Handler {
     /// grants, and its conditions and checksums.
     func putRequest(
         _ request: S3Request, length: Int?, protectedBy protection: BodyProtection
-    ) async throws -> PutRequest {
+    ) throws -> PutRequest {
         var put = PutRequest(try request.address(), length: length)
-        put.attributes = try await attributes(of: request)
-        put.access = try await newObjectAccess(request)
-        put.tags = try await newTags(request)
-        put.protection = try await newProtection(request)
+        put.attributes = attributes(of: request)
+        put.access = try newObjectAccess(request)
+        put.tags = try newTags(request)
+        put.protection = try newProtection(request)
         put.conditions = WriteConditions(try WriteConditionHeaders(request.headers))
         put.customerKey = request.customerKey
         put.kms = try request.kmsOptions()
         put.kmsKeys = kmsKeys(for: request)
         put.contentMD5 = protection.md5
-        put.checksum = try await storable(
-            protection.algorithm ?? request.checksumAlgorithm() ?? .crc64nvme)
+        put.checksum = ObjectChecksum.Algorithm(
+            try protection.algorithm ?? request.checksumAlgorithm() ?? .crc64nvme)
         put.declaredChecksum = protection.checksum.map { ObjectChecksum($0) }
         return put
     }
 
-    /// Refuses an algorithm until every gateway can read it.
-    func storable(
-        _ algorithm: ChecksumAlgorithm?
-    ) async throws(S3Error) -> ObjectChecksum.Algorithm? {
-        guard let algorithm else { return nil }
-        if let version = algorithm.featureVersion {
-            try await access.require("The \(algorithm.rawValue) checksum", version: version)
-        }
-        return ObjectChecksum.Algorithm(algorithm)
-    }
-
-    func attributes(of request: S3Request) async throws(S3Error) -> ObjectAttributes {
+    func attributes(of request: S3Request) -> ObjectAttributes {
         var attributes = ObjectAttributes(request.headers)
-        if attributes.websiteRedirect != nil { try await access.require("A website redirect") }
-        if let name = StorageClass.stored(request.headers[StorageClass.headerName]) {
-            try await access.require("The storage class \(name)", version: FeatureVersion.integrity)
-            attributes.headers.storageClass = name
-        }
+        attributes.headers.storageClass = StorageClass.stored(
+            request.headers[StorageClass.headerName])
         return attributes
     }
 
     func putObject(_ request: S3Request) async throws -> Reply {
         let protection = try BodyProtection(request.headers, payload: request.proof.payload)
         try request.checkSize(protection.bytes)
-        let put = try await putRequest(request, length: protection.bytes, protectedBy: protection)
+        let put = try putRequest(request, length: protection.bytes, protectedBy: protection)
         let info = try await request.objects.put(
             put, body: RequestBodySource(request.exchange, request.proof, protection))
         var reply = Reply(200)
@@ -140,11 +126,11 @@ extension S3Handler {
         let destination = try request.address()
         let source = try request.copySource()
         var copy = CopyRequest(from: source, to: destination)
-        let attributes = try await attributes(of: request)
+        let attributes = attributes(of: request)
         copy.authorizeSource = request.objectCheck
-        copy.access = try await newObjectAccess(request)
-        copy.tags = try await copyTags(request)
-        copy.protection = try await newProtection(request)
+        copy.access = try newObjectAccess(request)
+        copy.tags = try copyTags(request)
+        copy.protection = try newProtection(request)
         copy.customerKey = request.customerKey
         copy.kms = try request.kmsOptions()
         copy.kmsKeys = kmsKeys(for: request)
@@ -162,7 +148,7 @@ extension S3Handler {
             throw S3Error.invalidArgument(
                 "x-amz-metadata-directive", directive, "Unknown metadata directive.")
         }
-        copy.checksum = try await storable(request.checksumAlgorithm())
+        copy.checksum = try request.checksumAlgorithm().map { ObjectChecksum.Algorithm($0) }
         copy.setsStorage =
             request.headers.has(StorageClass.headerName)
             || request.headers.has("x-amz-server-side-encryption")

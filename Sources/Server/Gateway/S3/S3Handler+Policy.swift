@@ -18,7 +18,6 @@ extension S3Handler {
     }
 
     func putBucketPolicy(_ request: S3Request) async throws -> Reply {
-        try await access.require("A bucket policy")
         let document = try await policyDocument(of: request)
         let policy = try Policy(document, kind: .bucket(try request.bucket()))
         try await access.admit(
@@ -31,15 +30,11 @@ extension S3Handler {
     }
 
     func deleteBucketPolicy(_ request: S3Request) async throws -> Reply {
-        // Succeeds even before the feature version that allows policies, as in release 0.1.0.
-        guard try request.bucketAccess().content(of: .policy) != nil else { return Reply(204) }
-        try await changeDocuments(request) { _ in .delete(.policy) }
-        return Reply(204)
+        try await deleteDocument(.policy, request)
     }
 
     /// A bucket is public by its policy, or by an ACL that is in effect.
     func getBucketPolicyStatus(_ request: S3Request) async throws -> Reply {
-        guard access.isActive else { throw S3Error(.noSuchBucketPolicy) }
         let rules = try BucketRules(try request.bucketAccess())
         let ignoresACL =
             access.blocksPublicAccess || rules.blocks?.ignorePublicACLs == true

@@ -33,7 +33,6 @@ extension S3Handler {
     }
 
     func putBucketReplication(_ request: S3Request) async throws -> Reply {
-        try await access.require("Bucket replication", version: FeatureVersion.interoperability)
         let sent = try await settings(of: request, bytesMax: ReplicationConfiguration.bytesMax)
         let wanted = try ReplicationConfiguration(document: sent) { UUID().uuidString.lowercased() }
         let bucket = try request.bucketAccess().info
@@ -63,8 +62,7 @@ extension S3Handler {
     }
 
     private func replicationDocument(of bucket: BucketInfo) async throws -> [UInt8]? {
-        guard hasChangeLog else { return nil }
-        return try await context.objects.consumerDocument(.replication, of: bucket.id)
+        try await context.objects.consumerDocument(.replication, of: bucket.id)
     }
 
     /// Contacts only new destinations, so that rules can be changed while a site is down.

@@ -13,7 +13,6 @@ extension S3Handler {
     }
 
     func putBucketCORS(_ request: S3Request) async throws -> Reply {
-        try await access.require("A CORS configuration")
         let document = try await settings(of: request, bytesMax: CORSConfiguration.bytesMax)
         _ = try CORSConfiguration(document: document)
         try await changeDocuments(request) { _ in .put(.cors, document) }
@@ -29,7 +28,6 @@ extension S3Handler {
     }
 
     func putBucketWebsite(_ request: S3Request) async throws -> Reply {
-        try await access.require("A website configuration")
         let document = try await settings(of: request, bytesMax: WebsiteConfiguration.bytesMax)
         _ = try WebsiteConfiguration(document: document)
         try await changeDocuments(request) { _ in .put(.website, document) }
@@ -50,7 +48,7 @@ extension S3Handler {
         }
     }
 
-    /// Succeeds for an absent document, and so also before the feature version that can store one.
+    /// Succeeds for an absent document.
     func deleteDocument(_ kind: ProtoDocumentKind, _ request: S3Request) async throws -> Reply {
         if try request.bucketAccess().content(of: kind) != nil {
             try await changeDocuments(request) { _ in .delete(kind) }

@@ -25,7 +25,6 @@ extension S3Handler {
     }
 
     private func setTags(_ tags: TagSet, _ request: S3Request, status: Int) async throws -> Reply {
-        try await access.require("Object tagging")
         try await request.grant.checkBeforeCommit()
         let info = try await request.objects.setTags(
             tags.stored, of: try request.address(), checksTags: request.checksTags,
@@ -36,18 +35,13 @@ extension S3Handler {
     }
 
     /// The tags of the object that a PutObject, a form or a multipart upload creates.
-    func newTags(_ request: S3Request) async throws(S3Error) -> [ProtoTag] {
-        try await storable(try TagSet.parse(request.headers)) ?? []
+    func newTags(_ request: S3Request) throws(S3Error) -> [ProtoTag] {
+        try TagSet.parse(request.headers)?.stored ?? []
     }
 
     /// The tags of the object that a copy creates; `nil` for the source's.
-    func copyTags(_ request: S3Request) async throws(S3Error) -> [ProtoTag]? {
-        try await storable(try TagSet.replacement(forCopy: request.headers))
-    }
-
-    private func storable(_ tags: TagSet?) async throws(S3Error) -> [ProtoTag]? {
-        if tags?.isEmpty == false { try await access.require("Object tagging") }
-        return tags?.stored
+    func copyTags(_ request: S3Request) throws(S3Error) -> [ProtoTag]? {
+        try TagSet.replacement(forCopy: request.headers)?.stored
     }
 
     // MARK: Buckets
@@ -61,7 +55,6 @@ extension S3Handler {
 
     /// As in S3, an empty set is the same as none.
     func putBucketTagging(_ request: S3Request) async throws -> Reply {
-        try await access.require("Bucket tagging")
         let document = try await settings(of: request, bytesMax: TagSet.bytesMax)
         let tags = try TagSet(document: document, of: .bucket)
         try await changeDocuments(request) { _ in

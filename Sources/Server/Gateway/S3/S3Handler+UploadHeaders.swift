@@ -13,12 +13,9 @@ extension S3Operation {
 /// send a caller's headers with that request alone, or repeat them with every part.
 extension S3Handler {
     /// The headers that are stored with a new upload.
-    func headersToKeep(of request: S3Request) async throws -> [ProtoNameValue] {
-        let conditions = WriteConditions(try WriteConditionHeaders(request.headers))
-        if conditions != WriteConditions() {
-            try await access.require(
-                "A condition on CreateMultipartUpload", version: FeatureVersion.upkeep)
-        }
+    func headersToKeep(of request: S3Request) throws -> [ProtoNameValue] {
+        // Refuses a malformed condition now, and not at the completion.
+        _ = try WriteConditionHeaders(request.headers)
         return request.headers.filter {
             S3Operation.isInheritedByParts(header: $0.name)
                 || WriteConditionHeaders.isOnETag($0.name)

@@ -28,18 +28,14 @@ extension S3Handler {
     }
 
     func putBucketVersioning(_ request: S3Request) async throws -> Reply {
-        try await access.require("Versioning")
         let wanted = try VersioningConfiguration(
             document: try await settings(of: request, bytesMax: VersioningConfiguration.bytesMax),
             isLenient: configuration.isLenient)
         try await request.grant.checkBeforeCommit()
         let bucket = try request.bucketAccess()
         try await request.objects.setVersioning(enabled: wanted.status == .enabled, of: bucket.info)
-        // As in S3, MfaDelete is reported once a request has set it. Release 0.2.0 accepts and
-        // drops it.
-        if wanted.namesMFADelete, bucket.content(of: .mfaDelete) == nil,
-            access.featureVersion >= FeatureVersion.interoperability
-        {
+        // As in S3, MfaDelete is reported once a request has set it.
+        if wanted.namesMFADelete, bucket.content(of: .mfaDelete) == nil {
             try await changeDocuments(request) { _ in .put(.mfaDelete, Array("Disabled".utf8)) }
         }
         return Reply(200)

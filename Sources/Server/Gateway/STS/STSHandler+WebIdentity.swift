@@ -60,7 +60,6 @@ extension STSHandler {
         audit?.names(operation: operation, bucket: nil, key: nil)
         audit?.webIdentity(issuer: nil, subject: nil, isVerified: false)
         audit?.issuesCredentials()
-        try await access.require(operation, version: FeatureVersion.interoperability)
         do {
             return try await body()
         } catch {

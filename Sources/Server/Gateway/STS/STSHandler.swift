@@ -54,7 +54,6 @@ struct STSHandler: RequestHandler {
         audit?.authenticated(as: identity)
         let request = try STSRequest(query: query, body: body)
         audit?.names(operation: request.action.rawValue, bucket: nil, key: nil)
-        try await access.require(request.action.rawValue)
         let authorizer = try await context.authorizer(of: identity, exchange)
         try context.admit(exchange, for: identity.user)
         switch request.action {

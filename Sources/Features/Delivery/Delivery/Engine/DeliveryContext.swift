@@ -59,7 +59,7 @@ final class DeliveryContext: Sendable {
     func readTargets() async -> Bool {
         let state = follower.state
         var listing = Listing(timeline: state.timeline, revision: state.targetsRevision)
-        if state.targetsRevision != 0, state.featureVersion >= FeatureVersion.interoperability {
+        if state.targetsRevision != 0 {
             do {
                 for entry in try await system.query(.listTargets(.init())).targets.targets {
                     listing.targets[entry.target.name] = entry

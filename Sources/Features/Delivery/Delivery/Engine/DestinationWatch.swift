@@ -27,8 +27,7 @@ struct DestinationWatch {
         let state = context.follower.state
         guard let current = listing.targets[target]?.target, current.type == .s3, !current.isPaused,
             listing.preferred[target] == context.gateway, listing.isCurrent(in: state),
-            state.featureVersion >= FeatureVersion.integrity, context.canWork,
-            context.follower.isFresh
+            context.canWork, context.follower.isFresh
         else { return nil }
         return current
     }

@@ -4,7 +4,6 @@ import Messages
 import ObjectStore
 
 /// The operations that copy a bucket from another store, and that serve it meanwhile from both.
-/// They exist since feature version 4.
 package struct ImportService: Sendable {
     let objects: ObjectService
 

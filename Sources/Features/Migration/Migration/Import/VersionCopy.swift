@@ -188,7 +188,6 @@ struct VersionCopy: Sendable {
         (command.migration, command.action) = (context.target.migration, step.action)
         command.ifRevision = step.stored?.origin.revision ?? 0
         if let object { command.head = object.head }
-        if !objects.cluster.snapshot.hasStorageClasses { command.head.headers.storageClass = nil }
         if let tags = object?.tags, !tags.isEmpty { command.tags.tags = tags }
         (command.head.version, command.head.modifiedMs) = (version.data, step.listed.modifiedMs)
         command.head.origin.sequence = step.sequence

@@ -27,10 +27,9 @@ extension ImportService {
         return list
     }
 
-    /// - Returns: `nil` before feature version 3.
     func mergedVersions(
         _ query: ProtoListVersions, in bucket: BucketInfo
-    ) async throws(ObjectStoreError) -> ProtoVersionList? {
+    ) async throws(ObjectStoreError) -> ProtoVersionList {
         if bucket.readsThrough, query.limit > 0,
             let merged = try await MergedListing.page(
                 query, withVersions: true, of: migrating(bucket))
@@ -41,7 +40,7 @@ extension ImportService {
         if let position = try await storedPosition(after: query) {
             query.afterVersion = position.data
         }
-        return try await objects.queryIfSupported(.listVersions(query), bucket: bucket.id)?.versions
+        return try await objects.checkedQuery(.listVersions(query), bucket: bucket.id).versions
     }
 
     /// Translates the marker of a page that was listed before the migration ended.

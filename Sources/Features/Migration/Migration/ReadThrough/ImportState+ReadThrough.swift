@@ -21,7 +21,7 @@ extension ImportState: ReadThrough {
 
     func listVersions(
         _ query: ProtoListVersions, in bucket: BucketInfo, of service: ObjectService
-    ) async throws(ObjectStoreError) -> ProtoVersionList? {
+    ) async throws(ObjectStoreError) -> ProtoVersionList {
         try await ImportService(service).mergedVersions(query, in: bucket)
     }
 

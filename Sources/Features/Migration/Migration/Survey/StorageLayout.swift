@@ -14,7 +14,6 @@ struct StorageLayout: Sendable {
 
     let inlineBytesMax: Int
     let profile: ErasureProfile?
-    var codesSmallChunks = true
 
     /// With the header, in whole pages.
     private static func extentBytes(_ payloadBytes: Int) -> Int {
@@ -42,8 +41,7 @@ struct StorageLayout: Sendable {
             where bytes > 0 && count > 0 {
                 let encrypted = Limits.encryptedBytes(ofPlain: bytes)
                 metadata += count * Self.referenceBytes
-                if let profile,
-                    profile.applies(toPlainBytes: bytes, codesSmallChunks: codesSmallChunks),
+                if let profile, profile.applies(toPlainBytes: bytes),
                     let layout = StripeLayout(profile, chunkBytes: encrypted)
                 {
                     let all = layout.slots.reduce(0) {
@@ -63,8 +61,6 @@ struct StorageLayout: Sendable {
 
 extension StorageLayout {
     init(_ objects: ObjectService, profile: ErasureProfile?) {
-        self.init(
-            inlineBytesMax: objects.inlineBytesMax, profile: profile,
-            codesSmallChunks: objects.cluster.snapshot.codesSmallChunks)
+        self.init(inlineBytesMax: objects.inlineBytesMax, profile: profile)
     }
 }

@@ -21,8 +21,7 @@ struct SliceCursor: Codable, Equatable, Sendable {
 
     init() {}
 
-    /// A gateway of an earlier release finds no key after this cursor.
-    init(plain: PlainListing.Position) { (after, self.plain) = (Data([0xFF]), plain) }
+    init(plain: PlainListing.Position) { self.plain = plain }
 
     init(_ text: String?) throws(S3Error) {
         guard let text else { return }

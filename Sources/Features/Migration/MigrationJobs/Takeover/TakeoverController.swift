@@ -79,9 +79,6 @@ struct TakeoverController: Sendable {
     }
 
     private func prepare(_ timeline: UInt64) async throws {
-        guard context.canResume else {
-            throw S3Error.needsVersion(FeatureVersion.integrity, for: "A take-over")
-        }
         try await poll {
             let migration = try await runner.readState().migration
             return migration.isCopying || !migration.isActive

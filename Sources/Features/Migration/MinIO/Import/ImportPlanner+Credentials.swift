@@ -91,19 +91,10 @@ extension ImportPlanner {
             .flatMap { archive.groupPolicies[$0] ?? [] }
         let all = Set(own + inherited).sorted()
         attachmentCount += own.count + inherited.count
-        if target.hasAdminAPI, archive.users[name]?.isEnabled == false {
-            user.disable(byArchive: true)
-        }
-        if !target.hasAdminAPI, owner.caller != .user, !policiesWithUserName.isDisjoint(with: all) {
-            let sources = all.compactMap { archive.policies[$0] }
-            let merged = SourcePolicy(statements: sources.flatMap(\.statements))
-            owner.losses = inline(merged, for: owner.caller, in: &user)
-            owner.remarks.append("its policies depend on its name, so it has them inline")
-        } else {
-            user.attachedPolicies += rights(of: own).policyIDs
-            user.groups += groups.compactMap { groupIDs[$0] }
-            owner.losses = rights(of: all).losses
-        }
+        if archive.users[name]?.isEnabled == false { user.disable(byArchive: true) }
+        user.attachedPolicies += rights(of: own).policyIDs
+        user.groups += groups.compactMap { groupIDs[$0] }
+        owner.losses = rights(of: all).losses
         let lost = (target.account[id: user.id]?.references ?? [])
             .filter { !user.references.contains($0) }.compactMap { account[id: $0]?.minIOName }
         if !lost.isEmpty { owner.remarks.append("it no longer has \(lost.abridged)") }
@@ -113,9 +104,7 @@ extension ImportPlanner {
 
     private mutating func addRoot(_ name: String) -> Owner {
         var user = entity(.user, for: "minio", variant: "-root")
-        if target.hasAdminAPI {
-            (user.minio.name, user.minio.isRoot) = (name == target.rootAccessKey ? name : "", true)
-        }
+        (user.minio.name, user.minio.isRoot) = (name == target.rootAccessKey ? name : "", true)
         var owner = Owner(
             id: user.id, caller: .renamed(name), remarks: Self.remarks(on: user, named: name))
         owner.losses = ["only the S3 rights of MinIO's root user are imported"]
@@ -147,27 +136,20 @@ extension ImportPlanner {
         var key = ImportKey(.with { ($0.id, $0.iamUser) = (id, owner.id) })
         if let policy = source.policy {
             var translation = PolicyTranslation(policy, for: owner.caller)
-            if target.hasAdminAPI { translation.addOtherActions(of: policy, in: account.name) }
-            guard
-                let document = translation.keyDocument(
-                    source: target.hasAdminAPI ? policy.text : "")
-            else {
+            translation.addOtherActions(of: policy, in: account.name)
+            guard let document = translation.keyDocument(source: policy.text) else {
                 let reason = "its policy needs more than \(PolicyLimits.keyBytesMax) bytes here"
                 return skip(id, source, because: reason + "; shorten it and export again")
             }
             key.policy = document
             losses += translation.losses
         }
-        var inherited = owner.suspension
-        if target.hasAdminAPI {
-            // The user or its group has a Deny instead, which `enable` lifts for all keys.
-            if let reason = inherited.take() { remarks.append("it has no rights: " + reason) }
-            key.record.name = String(source.name.unicodeScalars.prefix(MinIOLimits.keyNameBytesMax))
-            key.record.summary = String(
-                source.summary.unicodeScalars.prefix(MinIOLimits.keySummaryBytesMax))
-        }
-        let suspension = inherited ?? (source.isEnabled ? nil : "it is disabled in MinIO")
-        if let suspension { remarks.append("the key is disabled: " + suspension) }
+        // The user or its group has a Deny, which `enable` lifts for all keys.
+        if let reason = owner.suspension { remarks.append("it has no rights: " + reason) }
+        key.record.name = String(source.name.unicodeScalars.prefix(MinIOLimits.keyNameBytesMax))
+        key.record.summary = String(
+            source.summary.unicodeScalars.prefix(MinIOLimits.keySummaryBytesMax))
+        if !source.isEnabled { remarks.append("the key is disabled: it is disabled in MinIO") }
         if hasExpired(source) { remarks.append("the key has expired") }
         let old = target.keys[id]
         if let old, old.secret != source.secret { remarks.append("its secret is replaced") }
@@ -176,9 +158,9 @@ extension ImportPlanner {
         if staysDisabled { losses.append("the key was disabled here, and stays disabled") }
         key.secret = source.secret
         key.record.user = account.name == UserName.builtIn ? "" : account.name
-        key.record.isEnabled = suspension == nil && !staysDisabled
+        key.record.isEnabled = source.isEnabled && !staysDisabled
         key.record.expiresMs = source.expiresMilliseconds
-        key.record.label = Self.label(of: source, isDisabled: suspension != nil && !staysDisabled)
+        key.record.label = Self.label(of: source, isDisabled: !source.isEnabled && !staysDisabled)
         // A key that is created again must not revive temporary credentials.
         key.record.sessionGeneration = UInt32(truncatingIfNeeded: target.now.milliseconds)
         keys.append(key)

@@ -29,7 +29,6 @@ struct ImportPlanner {
     var policyWeight: Int
     /// Pairs of a user and one of its policies.
     var attachmentCount = 0
-    lazy var policiesWithUserName = Set(archive.policies.filter(\.value.dependsOnUserName).keys)
     var keys: [ImportKey] = []
     /// By their names in MinIO.
     private var policies: [String: Rights] = [:]
@@ -91,7 +90,7 @@ struct ImportPlanner {
             target.account[id: id].map(withoutImportedRights)
             ?? account.newEntity(
                 kind, forMinIO: name, variant: variant, now: target.now, isReserved: isNameInUse)
-        if target.hasAdminAPI { entity.minio = .with { $0.name = name } }
+        entity.minio = .with { $0.name = name }
         if target.isTakeover { entity.summary = ImportTarget.takeoverSummary }
         return entity
     }
@@ -139,11 +138,7 @@ struct ImportPlanner {
     func translation(of policy: SourcePolicy, for caller: Caller) -> PolicyTranslation {
         var translation = PolicyTranslation(policy, for: caller)
         translation.confine(to: account.name, protecting: protectedBuckets)
-        if target.hasAdminAPI {
-            translation.addOtherActions(of: policy, in: account.name)
-        } else {
-            translation.addScraping(of: policy, isPossible: false)
-        }
+        translation.addOtherActions(of: policy, in: account.name)
         return translation
     }
 
@@ -160,7 +155,7 @@ struct ImportPlanner {
             var translation = translation(of: policy, for: .user)
             named.formUnion(translation.named(among: protected))
             let documents = translation.documents()
-            let source = target.hasAdminAPI ? policy.text : ""
+            let source = policy.text
             var parts: [IAMEntity] = []
             var isChanged = false
             for (index, document) in documents.enumerated() {
@@ -197,25 +192,21 @@ struct ImportPlanner {
     /// Stores a policy that grants nothing, so that the admin API finds it, and a token's claim
     /// selects no other in its place.
     private mutating func reserve(policyName name: String, source: String) {
-        guard target.hasAdminAPI || account.policy(named: name)?.isImported == false else { return }
         var placeholder = entity(.policy, for: name)
         placeholder.setDocument(Statement.emptyPolicy, source: source, now: target.now)
         _ = put(placeholder)
-        if target.hasAdminAPI { policies[name]?.policyIDs = [placeholder.id] }
+        policies[name]?.policyIDs = [placeholder.id]
     }
 
     private mutating func addGroups() {
         for (name, source) in archive.groups.sorted(by: { $0.key < $1.key }) where !isOverLimit {
             var group = entity(.group, for: name)
             var remarks = Self.remarks(on: group, named: name)
-            let hasPolicies = source.isEnabled || target.hasAdminAPI
-            if !source.isEnabled, hasPolicies {
+            if !source.isEnabled {
                 group.disable(byArchive: true)
                 remarks.append("it is disabled in MinIO, so its members are denied everything")
-            } else if !hasPolicies {
-                remarks.append("it is disabled in MinIO, so it gets no policies")
             }
-            let rights = rights(of: hasPolicies ? archive.groupPolicies[name] ?? [] : [])
+            let rights = rights(of: archive.groupPolicies[name] ?? [])
             group.attachedPolicies += rights.policyIDs
             groupIDs[name] = group.id
             for member in Set(source.members) { groupsByMember[member, default: []].append(name) }

@@ -37,8 +37,6 @@ package struct ImportTarget: Sendable {
     /// All of the cluster. Only those that are ``isImported(_:)`` need their secret and policy.
     package var keys: [String: ImportKey] = [:]
     package var rootAccessKey: String?
-    /// Whether feature version 5 is active, so that entities can hold what the admin API needs.
-    package var hasAdminAPI = false
     /// The archive comes from a volume that is taken over.
     package var isTakeover = false
     /// The description that marks the entities of such an import.

@@ -63,7 +63,7 @@ extension PolicyTranslation {
     }
 
     /// `admin:Prometheus` is the one admin action that means exactly the same here.
-    mutating func addScraping(of policy: SourcePolicy, isPossible: Bool) {
+    private mutating func addScraping(of policy: SourcePolicy, isPossible: Bool) {
         let action = AdminAction.prometheus.name
         for source in policy.statements
         where !source.isDeny && !source.actions.isEmpty && source.reachesBeyondBuckets
