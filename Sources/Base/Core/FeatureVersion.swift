@@ -2,9 +2,9 @@
 package enum FeatureVersion {
     /// The newest that this binary supports: that of release 0.6.0.
     package static let current = 7
-    /// The oldest version at which a cluster serves: that of release 0.5.0. A leader raises an older
-    /// cluster to it at once. The versions below matter only to the catalogue, which replays each log
-    /// entry by the rules of its time, and to readers of stored data.
+    /// The oldest version at which a cluster serves: that of release 0.5.0. A leader raises an
+    /// older cluster to it at once. The versions below matter only to the catalogue, which replays
+    /// each log entry by the rules of its time, and to readers of stored data.
     package static let floor = 6
     /// The variable by which a test makes a new cluster begin below ``current``. It counts only
     /// with `DST_TESTS`.

@@ -11,7 +11,8 @@ package enum ReplicaProtocol {
     /// In the responses to HeadBucket and GetBucketVersioning.
     package static let versionHeader = "x-dst-replica"
     package static let bucketHeader = "x-dst-bucket-id"
-    /// It changes when the cluster is recovered from a backup. Releases before 0.4.0 do not send it.
+    /// It changes when the cluster is recovered from a backup. Releases before 0.4.0 do not send
+    /// it.
     package static let timelineHeader = "x-dst-timeline"
     /// In the message that refuses a version which a client has deleted at the destination.
     package static let deletedWords = "deleted at the destination"

@@ -6,7 +6,8 @@ import Core
 /// the one just stopped were still a voter, the group might then lose its quorum.
 struct GroupReadiness {
     /// How long a caught-up learner waits for a promotion that is not needed to replace a failed
-    /// voter. The wait is bounded, so that a leader that does not promote it cannot stall a refresh.
+    /// voter. The wait is bounded, so that a leader that does not promote it cannot stall a
+    /// refresh.
     static let promotionWaitMilliseconds: UInt64 = 20_000
 
     let me: NodeID

@@ -39,7 +39,8 @@ package struct Liveness: Equatable, Sendable {
         package var pressure: ProtoSpacePressure = .none
         /// Coordinators only: the undo history has chunks to give up for space.
         package var canEvictChunks: Bool = false
-        /// The heartbeat's timestamp minus the leader's clock on arrival; `nil` without a timestamp.
+        /// The heartbeat's timestamp minus the leader's clock on arrival; `nil` without a
+        /// timestamp.
         package var clockOffsetMilliseconds: Int64?
         package var uptimeMilliseconds: UInt64 = 0
         /// The version of the cluster map that the node uses.

@@ -75,8 +75,8 @@ actor NodeController {
         }
     }
 
-    /// The nodes that are not known to be down or stopped. That includes a node whose first heartbeat
-    /// this leader still awaits.
+    /// The nodes that are not known to be down or stopped. That includes a node whose first
+    /// heartbeat this leader still awaits.
     var running: [ClusterState.Node] {
         mirror.state.nodes.values.filter { node in
             guard node.membership != .left else { return false }

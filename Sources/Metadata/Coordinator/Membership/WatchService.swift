@@ -170,8 +170,8 @@ final class WatchService: Sendable {
     }
 
     /// - Returns: The caller's next mark; `nil` for a coordinator.
-    /// - Throws: If the caller's binary is too old, it has seen a newer catalogue, or the cluster is
-    ///   below the floor.
+    /// - Throws: If the caller's binary is too old, it has seen a newer catalogue, or the cluster
+    ///   is below the floor.
     private func admit(
         _ request: ProtoWatchRequest, from role: NodeRole, to changes: ProtoChanges
     ) async throws -> ProtoCatalogueMark? {
@@ -182,8 +182,8 @@ final class WatchService: Sendable {
             throw WireFailure(.forbidden, refusal)
         }
         let mark = role == .coordinator ? nil : try await review(request.seen, changes)
-        // After the review, which must detect a rollback at once. The refusal also stops the nodes of
-        // older releases, which would accept the state, and tells them what to do.
+        // After the review, which must detect a rollback at once. The refusal also stops the nodes
+        // of older releases, which would accept the state, and tells them what to do.
         guard changes.featureVersion >= FeatureVersion.floor else {
             throw WireFailure(.forbidden, await nodes.floorProblem ?? "the leader is starting")
         }

@@ -115,8 +115,8 @@ struct StagedCatalogue {
     }
 
     /// Appends the entries that make `voter` the range's only member, in a new term. It also raises
-    /// an older feature version to `FeatureVersion.floor`, so releases before that can no longer run
-    /// the cluster.
+    /// an older feature version to `FeatureVersion.floor`, so releases before that can no longer
+    /// run the cluster.
     ///
     /// - Parameter timeline: The command that begins a new *timeline* (a history that continues
     ///   from an older catalogue) and pauses background deletion. `nil` except for the system

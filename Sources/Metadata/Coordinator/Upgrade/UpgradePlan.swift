@@ -52,9 +52,9 @@ struct UpgradePlan {
     /// Version 1 is that of a cluster that has just formed, which has nothing to roll back to.
     var isNewCluster: Bool { active == 1 }
 
-    /// The version to which a cluster below the floor rises at once; `nil` while a running node does
-    /// not support the floor. Other nodes do not count, because the cluster serves nothing until then,
-    /// so an operator could not remove them.
+    /// The version to which a cluster below the floor rises at once; `nil` while a running node
+    /// does not support the floor. Other nodes do not count, because the cluster serves nothing
+    /// until then, so an operator could not remove them.
     var versionFromBelowFloor: Int? {
         guard supportedByRunning >= FeatureVersion.floor else { return nil }
         return isNewCluster ? supportedByRunning : FeatureVersion.floor

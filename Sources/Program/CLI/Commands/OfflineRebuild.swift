@@ -230,8 +230,8 @@ struct OfflineRebuild {
         }
         if !report.outdatedNodes.isEmpty {
             text +=
-                "These nodes last ran a release before 0.5.0 and are refused until they are upgraded: "
-                + report.outdatedNodes.joined(separator: ", ").printable + "\n"
+                "These nodes last ran a release before 0.5.0 and are refused until they are "
+                + "upgraded: " + report.outdatedNodes.joined(separator: ", ").printable + "\n"
         }
         return text + """
 
