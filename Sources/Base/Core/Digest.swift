@@ -125,8 +125,5 @@ package enum HMACSHA256 {
 
 /// Compares secrets in a time that does not reveal where they differ.
 package func isEqualInConstantTime(_ left: [UInt8], _ right: [UInt8]) -> Bool {
-    guard left.count == right.count else { return false }
-    var difference: UInt8 = 0
-    for index in left.indices { difference |= left[index] ^ right[index] }
-    return difference == 0
+    left.count == right.count && CRYPTO_memcmp(left, right, left.count) == 0
 }

@@ -1,3 +1,4 @@
+import CLibCrypto
 import Core
 import Foundation
 import Logging
@@ -82,20 +83,12 @@ enum DerivedSecrets {
             with: Array(secrets.map(AllInOneLayout.derivedMark).joined().utf8))
     }
 
-    private typealias Scrypt =
-        @convention(c) (
-            UnsafePointer<CChar>, Int, UnsafePointer<UInt8>, Int, UInt64, UInt64, UInt64, UInt64,
-            UnsafeMutablePointer<UInt8>, Int
-        ) -> Int32
-
     /// scrypt with 32 MiB. Nodes of every release must get the same result: change nothing here.
     private static func stretch(_ root: NodeConfiguration.RootKey) throws -> [UInt8] {
         let password = root.secretKey.value
         let salt = Array("dstorage cluster secrets 1 \(root.accessKey)".utf8)
         var key = [UInt8](repeating: 0, count: 32)
-        // Looked up here, because libcrypto can be built without it.
-        let scrypt = dlsym(nil, "EVP_PBE_scrypt").map { unsafeBitCast($0, to: Scrypt.self) }
-        let result = scrypt?(
+        let result = EVP_PBE_scrypt(
             password, password.utf8.count, salt, salt.count, 1 << 15, 8, 4, 64 << 20, &key,
             key.count)
         guard result == 1 else {
