@@ -33,10 +33,11 @@ let groups: KeyValuePairs<String, [Target]> = [
             "NIOPosix", "NIOSSL", "NIOTLS", "SwiftASN1", "SwiftProtobuf", "X509"),
     ],
     "External": [
+        .systemLibrary(name: "CAres", providers: [.apt(["libc-ares-dev"])]),
         module("Cloud", .unoptimized, uses: "Core", "HTTPTransport", "S3Base"),
         module(
-            "Discovery", .unoptimized, uses: "Cloud", "Core", "HTTPTransport", "Logging", "NIOCore",
-            "NIOPosix"),
+            "Discovery", .unoptimized, uses: "CAres", "Cloud", "Core", "HTTPTransport", "Logging",
+            "NIOCore"),
         module(
             "HTTPTransport", .unoptimized, uses: "Core", "S3Base", "AsyncHTTPClient", "NIOCore",
             "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS", "X509"),

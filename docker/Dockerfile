@@ -75,7 +75,7 @@ RUN [ -x /usr/bin/dstnode ] || [ -z "$TARGETARCH" ] \
 FROM ${BUILD_IMAGE} AS build
 RUN apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        libisal-dev librdkafka-dev libsqlite3-dev libssl-dev libxxhash-dev pkg-config zlib1g-dev \
+        libc-ares-dev libisal-dev librdkafka-dev libsqlite3-dev libssl-dev libxxhash-dev pkg-config zlib1g-dev \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /build
 COPY Package.swift ./

@@ -149,7 +149,7 @@ install_helm() {
     export HELM=${HELM:-$ROOT/.build/helm/bin/helm}
 }
 
-BUILD_LIBRARIES=(libisal-dev librdkafka-dev libsqlite3-dev libssl-dev libxxhash-dev zlib1g-dev)
+BUILD_LIBRARIES=(libc-ares-dev libisal-dev librdkafka-dev libsqlite3-dev libssl-dev libxxhash-dev zlib1g-dev)
 
 # Accepts the version in .swift-version, and its patch releases.
 require_toolchain() {

@@ -37,32 +37,21 @@ package enum DiscoveryLimits {
     package static let dnsAddressesMax = 256
     /// SRV targets whose addresses are looked up.
     package static let dnsTargetsMax = 64
-    /// Concurrent lookups of SRV targets.
-    package static let dnsLookUpsMax = 8
-    /// The timeout for resolving one name, including its search domains and aliases.
+    /// Queries in flight.
+    package static let dnsQueriesMax = 64
+    /// The timeout for resolving all SRV names, and again for all hosts.
     package static let dnsLookupTimeout = Duration.seconds(5)
-    /// The timeout of one query to one server.
+    /// The timeout of the first query to one server. c-ares doubles it for the next try.
     package static let dnsQueryTimeout = Duration.seconds(1)
     /// How many times each server is tried.
     package static let dnsTries = 2
-    package static let dnsServersMax = 3
-    package static let dnsSearchMax = 6
-    package static let dnsDotsMax = 15
-    package static let resolvConfBytesMax = 64 << 10
-    /// Aliases (CNAME) that are followed.
-    package static let dnsAliasesMax = 8
-    /// Pointers in one compressed name.
-    package static let dnsPointersMax = 16
-    package static let dnsRecordsMax = 4096
     /// The largest UDP payload that passes every network unfragmented (DNS Flag Day 2020).
     package static let dnsDatagramBytes = 1232
-    package static let dnsMessageBytesMax = 65535
     /// Bounds on how long an answer is cached, whatever its TTL. The upper bound is short because
     /// nodes that start together must find each other soon. The upstream resolver has its own
     /// cache.
     package static let dnsTTLMin = Duration.seconds(1)
     package static let dnsTTLMax = Duration.seconds(10)
-    package static let dnsCacheMax = 1024
 
     /// Asserts the relations between the limits. A test runs it.
     package static func check() {
@@ -72,12 +61,9 @@ package enum DiscoveryLimits {
         precondition(
             backoff.initial <= backoff.maximum, "the initial backoff must not exceed the maximum")
         precondition(
-            dnsQueryTimeout * dnsServersMax < dnsLookupTimeout,
-            "the DNS lookup timeout must allow one query to every server"
+            dnsQueryTimeout * 3 < dnsLookupTimeout,
+            "the DNS lookup timeout must allow one query to each of three servers"
         )
         precondition(dnsTTLMin < dnsTTLMax, "the minimum DNS TTL must be below the maximum")
-        precondition(
-            dnsDatagramBytes <= dnsMessageBytesMax,
-            "the DNS datagram limit must not exceed the message limit")
     }
 }

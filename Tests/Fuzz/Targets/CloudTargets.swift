@@ -6,37 +6,9 @@ import HTTPTransport
 @testable import Discovery
 
 let cloudTargets = [
-    FuzzTarget(name: "dns", runCount: 100_000, seeds: CloudSeeds.messages, run: feedDNS),
     FuzzTarget(
-        name: "cloud-replies", runCount: 20_000, seeds: CloudSeeds.replies, run: feedReply),
+        name: "cloud-replies", runCount: 20_000, seeds: CloudSeeds.replies, run: feedReply)
 ]
-
-// MARK: DNS
-
-private func feedDNS(_ input: [UInt8]) {
-    guard let reply = DNSMessage.parse(input) else { return }
-    let count = reply.answers.count + reply.authorities.count
-    check(count <= DiscoveryLimits.dnsRecordsMax, "\(count) records")
-    for record in reply.answers {
-        // A name that was read can be asked for.
-        let bytes = DNSMessage.query(id: 1, DNSQuestion(name: record.name, type: .a))
-        var reader = DNSReader(bytes: bytes)
-        for _ in 0..<6 { _ = reader.number() }
-        check(reader.name() == record.name, "\(record.name) became another")
-        _ = record.name.description
-    }
-    for type in [DNSQuestion.RecordType.a, .aaaa, .srv] {
-        let query = DNSQuestion(name: reply.name, type: type)
-        guard let response = try? DNSAnswer(reply, to: query) else { continue }
-        check(response.ttl >= DiscoveryLimits.dnsTTLMin, "a time to live of \(response.ttl)")
-        check(response.ttl <= DiscoveryLimits.dnsTTLMax, "a time to live of \(response.ttl)")
-        if case .found(let data, _) = response {
-            check((1...DiscoveryLimits.dnsAddressesMax).contains(data.count), "\(data.count)")
-        }
-    }
-}
-
-// MARK: Replies
 
 private let host = "cloud.example.com"
 private let now = WallTime(milliseconds: 1_700_000_000_000)
@@ -102,25 +74,6 @@ private func feedReply(_ input: [UInt8]) {
 }
 
 private enum CloudSeeds {
-    static func messages() -> [[UInt8]] {
-        let name: [UInt8] = [1, 97, 7] + Array("example".utf8) + [0]
-        let head: [UInt8] = [0, 1, 0x81, 0x80, 0, 1, 0, 2, 0, 1, 0, 0]
-        func record(_ type: UInt8, _ data: [UInt8]) -> [UInt8] {
-            [0xC0, 12, 0, type, 0, 1, 0, 0, 0, 60, 0, UInt8(data.count)] + data
-        }
-        func message(_ type: UInt8, _ records: [UInt8]) -> [UInt8] {
-            head + name + [0, type, 0, 1] + records
-        }
-        let start = record(6, [0xC0, 12, 0xC0, 12] + [UInt8](repeating: 1, count: 20))
-        return [
-            message(1, record(1, [10, 0, 0, 1]) + record(1, [10, 0, 0, 2]) + start),
-            message(28, record(5, [1, 98, 0xC0, 14]) + record(28, .init(repeating: 1, count: 16)))
-                + start,
-            message(33, record(33, [0, 1, 0, 2, 0x23, 0x28, 0xC0, 12]) + record(1, [1, 2, 3, 4]))
-                + start,
-        ]
-    }
-
     static func replies() -> [[UInt8]] {
         let bodies: [(UInt8, String)] = [
             (

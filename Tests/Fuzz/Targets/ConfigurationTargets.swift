@@ -81,28 +81,23 @@ private func feedSettingValues(_ input: [UInt8]) {
     var script = Script(input)
     let kind = script.byte()
     let text = String(decoding: script.rest, as: UTF8.self)
-    switch kind % 7 {
+    switch kind % 6 {
     case 0: checkUnits(text)
     case 1: checkAddresses(text)
     case 2:
         guard let token = JoinToken(text) else { return }
         check(token.text == text || token.text == text.lowercased(), "another join token")
     case 3:
-        let settings = ResolverSettings(text: text)
-        check(settings.servers.count <= DiscoveryLimits.dnsServersMax, "too many servers")
-        check(settings.searches.count <= DiscoveryLimits.dnsSearchMax, "too many domains")
-        for word in text.split(separator: "\n") { _ = settings.candidates(of: String(word)) }
-    case 4:
         guard let reference = try? SecretReference(text) else { return }
         check(Cloud.allCases.contains(reference.cloud), "a secret of no cloud")
-    case 5:
+    case 4:
         if let (endpoint, rest) = HTTPEndpoint.split(text) {
             check(HTTPEndpoint(endpoint.description) == endpoint, "\(endpoint) is another")
             check(text.hasSuffix(rest), "the rest is not of the URL")
         }
     default:
-        guard let name = DNSName(text) else { return }
-        check(DNSName(name.description) == name, "\(name) is another name")
+        guard let name = DNSDiscoveryName(text) else { return }
+        check(DNSDiscoveryName(name.description) == name, "\(name) is another name")
     }
 }
 
@@ -176,11 +171,10 @@ private enum ConfigurationSeeds {
         let texts: [(UInt8, String)] = [
             (0, "8KiB"), (0, "100 GB"), (0, "500ms"), (0, "24h"), (1, "a.example.com:9000"),
             (1, "[fe80::1]:9000"), (1, "10.0.0.1"), (2, JoinTokenSeed.text),
-            (3, "nameserver 10.0.0.2\nsearch a.example.com b\noptions ndots:2 # c\n"),
-            (4, "aws:arn:aws:secretsmanager:eu-west-1:1:secret:a"),
-            (4, "gcp:projects/p/secrets/s/versions/latest"),
-            (4, "azure:https://v.vault.azure.net/secrets/n"),
-            (5, "https://Example.com:8443/a?b"), (5, "http://[::1]"), (6, "_dst._tcp.Example.com."),
+            (3, "aws:arn:aws:secretsmanager:eu-west-1:1:secret:a"),
+            (3, "gcp:projects/p/secrets/s/versions/latest"),
+            (3, "azure:https://v.vault.azure.net/secrets/n"),
+            (4, "https://Example.com:8443/a?b"), (4, "http://[::1]"), (5, "_dst._tcp.Example.com."),
         ]
         return texts.map { [$0] + Array($1.utf8) }
     }

@@ -11,7 +11,7 @@ package enum DNSDiscoveryName: Hashable, Sendable {
     /// - Returns: `nil` if `text` has neither form.
     package init?(_ text: String) {
         if text.hasPrefix("_") {
-            guard DNSName(text) != nil, text.contains(".") else { return nil }
+            guard text.contains("."), !text.contains(":") else { return nil }
             self = .service(text)
         } else {
             // A trailing dot disables the search domains. `HostPort` does not parse one, so it is
@@ -53,18 +53,22 @@ package struct DNSDiscovery: DiscoveryPlugin {
         var addresses: [HostPort] = []
         /// `nil` if the lookup succeeded.
         var error: DNSError?
+
+        mutating func add(_ records: DNSResolver.Records?, _ address: (HostPort) -> HostPort?) {
+            switch records {
+            case .success(let all):
+                addresses += all.compactMap(address).sorted { "\($0)" < "\($1)" }
+            case .failure(let failure): error = failure
+            case nil: break
+            }
+        }
     }
 
     /// Resolves all names concurrently. If only some fail, the result is partial.
     ///
     /// - Throws: If every lookup fails.
     package func find() async throws(DiscoveryError) -> Discovered {
-        let outcomes = await withTaskGroup(of: Outcome.self) { group in
-            for name in names { group.addTask { await resolve(name) } }
-            var outcomes: [Outcome] = []
-            for await outcome in group { outcomes.append(outcome) }
-            return outcomes.sorted { $0.name.description < $1.name.description }
-        }
+        let outcomes = await resolve().sorted { $0.name.description < $1.name.description }
         if let error = outcomes.first?.error, outcomes.allSatisfy({ $0.error != nil }) {
             throw .dns(error)
         }
@@ -92,100 +96,47 @@ package struct DNSDiscovery: DiscoveryPlugin {
             LeftOut(what: outcome.name.description, reason: reason, source: name))
     }
 
-    private func resolve(_ name: DNSDiscoveryName) async -> Outcome {
-        var outcome = Outcome(name: name)
-        do throws(DNSError) {
+    /// Looks up the SRV names, and then the addresses of all hosts. The priority and weight of an
+    /// SRV record are ignored, because every node is contacted.
+    private func resolve() async -> [Outcome] {
+        var services: [DNSQuestion] = []
+        for case .service(let name) in names {
+            services.append(DNSQuestion(name: name, type: .srv))
+        }
+        let targets = await resolver.find(services)
+        let hosts: [Outcome] = names.map { name in
             switch name {
-            case .host(let host): outcome.addresses = try await addresses(of: host)
-            case .service(let text): outcome.addresses = try await services(text)
-            }
-        } catch {
-            outcome.error = error
-        }
-        return outcome
-    }
-
-    /// Queries A and AAAA concurrently. A failure of one is ignored if the other returns addresses.
-    private func addresses(of host: HostPort) async throws(DNSError) -> [HostPort] {
-        if isAddress(host.host) { return [host] }
-        async let four = result(host.host, .a)
-        async let six = result(host.host, .aaaa)
-        let results = [await four, await six]
-        var addresses: [HostPort] = []
-        var failure: DNSError?
-        for result in results {
-            switch result {
-            case .success(let data):
-                for case .address(let text) in data {
-                    addresses += CloudPeers.address(text, port: host.port).map { [$0] } ?? []
+            case .host(let host): return Outcome(name: name, addresses: [host])
+            case .service(let text):
+                var outcome = Outcome(name: name)
+                // A target is fully qualified, so the trailing dot keeps search domains from being
+                // appended.
+                outcome.add(targets[DNSQuestion(name: text, type: .srv)]) {
+                    HostPort(host: $0.host + ".", port: $0.port)
                 }
-            case .failure(let error): failure = error
+                outcome.addresses = Array(outcome.addresses.prefix(DiscoveryLimits.dnsTargetsMax))
+                return outcome
             }
         }
-        if addresses.isEmpty, let failure { throw failure }
-        return addresses.sorted { "\($0)" < "\($1)" }
-    }
-
-    private func isAddress(_ host: String) -> Bool {
-        host.contains(":") || host.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
-    }
-
-    private func result(
-        _ name: String, _ type: DNSQuestion.RecordType
-    ) async -> Result<[DNSDatum], DNSError> {
-        do throws(DNSError) {
-            return .success(try await resolver.find(name, type))
-        } catch {
-            return .failure(error)
-        }
-    }
-
-    /// Resolves an SRV name, looking up ``DiscoveryLimits/dnsLookUpsMax`` targets at a time.
-    /// Priority and weight are ignored, because every node is contacted.
-    private func services(_ name: String) async throws(DNSError) -> [HostPort] {
-        var targets: Set<HostPort> = []
-        for case .service(let target, let port) in try await resolver.find(name, .srv) {
-            // A target is fully qualified, so the trailing dot keeps search domains from being
-            // appended.
-            targets.insert(HostPort(host: "\(target).", port: port))
-        }
-        let ordered = targets.sorted { "\($0)" < "\($1)" }.prefix(DiscoveryLimits.dnsTargetsMax)
-        var addresses: [HostPort] = []
-        var failure: DNSError?
-        for batch in ordered.batches(of: DiscoveryLimits.dnsLookUpsMax) {
-            for result in await lookUp(batch) {
-                switch result {
-                case .success(let found): addresses += found
-                case .failure(let error): failure = error
+        let records = await resolver.find(hosts.flatMap(\.addresses).flatMap(questions))
+        return hosts.map { hosts in
+            var outcome = Outcome(name: hosts.name, error: hosts.error)
+            for host in hosts.addresses {
+                if questions(about: host).isEmpty { outcome.addresses.append(host) }
+                for question in questions(about: host) {
+                    outcome.add(records[question]) { CloudPeers.address($0.host, port: host.port) }
                 }
             }
-        }
-        if addresses.isEmpty, let failure { throw failure }
-        return addresses
-    }
-
-    private func lookUp(_ targets: ArraySlice<HostPort>) async -> [Result<[HostPort], DNSError>] {
-        await withTaskGroup(of: Result<[HostPort], DNSError>.self) { group in
-            for target in targets {
-                group.addTask {
-                    do throws(DNSError) {
-                        return .success(try await addresses(of: target))
-                    } catch {
-                        return .failure(error)
-                    }
-                }
-            }
-            var results: [Result<[HostPort], DNSError>] = []
-            for await result in group { results.append(result) }
-            return results
+            // A failed query is ignored if another one returns addresses.
+            if !outcome.addresses.isEmpty { outcome.error = nil }
+            return outcome
         }
     }
-}
 
-extension ArraySlice {
-    fileprivate func batches(of size: Int) -> [ArraySlice] {
-        stride(from: startIndex, to: endIndex, by: size).map {
-            self[$0..<Swift.min($0 + size, endIndex)]
-        }
+    /// None if the host is an address already.
+    private func questions(about host: HostPort) -> [DNSQuestion] {
+        let isAddress =
+            host.host.contains(":") || host.host.utf8.allSatisfy("0123456789.".utf8.contains)
+        return isAddress ? [] : [.a, .aaaa].map { DNSQuestion(name: host.host, type: $0) }
     }
 }

@@ -39,7 +39,7 @@ enum JoinTokenClient: Sendable {
             let plugins = DiscoveryAssembly.plugins(
                 plan,
                 clouds: try DiscoveryAssembly.clouds(plan.discovery, environment: environment),
-                group: group, clocks: clocks)
+                clocks: clocks)
             let found = DiscoverCommand.peers(await CombinedDiscovery.query(plugins))
             let seeds = [LocalNode.address()] + found.filter(\.isCandidate).map(\.address)
             try await requireReachable(seeds)

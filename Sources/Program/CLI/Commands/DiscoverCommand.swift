@@ -3,7 +3,6 @@ import Core
 import Discovery
 import Foundation
 import Logging
-import NIOPosix
 import NodeAssembly
 import NodeConfiguration
 
@@ -38,7 +37,7 @@ struct DiscoverCommand: AsyncParsableCommand {
             plugins = DiscoveryAssembly.plugins(
                 plan,
                 clouds: try DiscoveryAssembly.clouds(plan.discovery, environment: environment),
-                group: MultiThreadedEventLoopGroup.singleton, clocks: SystemClocks())
+                clocks: SystemClocks())
         } catch {
             Terminal.printError("\(error)")
             throw ExitCode(EX_CONFIG)

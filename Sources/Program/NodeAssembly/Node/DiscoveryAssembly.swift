@@ -1,7 +1,6 @@
 import Cloud
 import Core
 import Discovery
-import NIOCore
 import NodeConfiguration
 import Telemetry
 
@@ -18,7 +17,7 @@ package enum DiscoveryAssembly {
     }
 
     package static func plugins(
-        _ plan: NodeConfiguration.DiscoveryPlan, clouds: CloudClients, group: any EventLoopGroup,
+        _ plan: NodeConfiguration.DiscoveryPlan, clouds: CloudClients,
         clocks: any Clocks
     ) -> [any DiscoveryPlugin] {
         let discovery = plan.discovery
@@ -31,8 +30,8 @@ package enum DiscoveryAssembly {
                 DNSDiscovery(
                     names: discovery.dnsNames.compactMap { DNSDiscoveryName($0) },
                     resolver: DNSResolver(
-                        settings: discovery.dnsServer.map(ResolverSettings.only),
-                        transport: NIODNSTransport(group: group), clocks: clocks))
+                        settings: discovery.dnsServer.map(ResolverSettings.only) ?? .system,
+                        clocks: clocks))
             case .aws: CloudDiscovery(.aws, clients: clouds, cluster: cluster, port: port)
             case .gcp: CloudDiscovery(.gcp, clients: clouds, cluster: cluster, port: port)
             case .azure: CloudDiscovery(.azure, clients: clouds, cluster: cluster, port: port)

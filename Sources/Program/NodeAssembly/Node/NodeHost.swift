@@ -49,7 +49,7 @@ package struct NodeHost: Sendable {
             !configuration.isAllInOne
             || configuration.role == .coordinator && !configuration.isStandalone
         let plugins = DiscoveryAssembly.plugins(
-            configuration.discoveryPlan, clouds: clouds, group: group, clocks: clocks)
+            configuration.discoveryPlan, clouds: clouds, clocks: clocks)
         candidates = Candidates(
             plugins: discovers ? plugins : [], path: directory?.path(of: "candidates.json"),
             logger: logger, clocks: clocks)
