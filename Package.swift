@@ -183,10 +183,10 @@ let groups: KeyValuePairs<String, [Target]> = [
             "NIOPosix", "NIOSSL"),
         module(
             "CLI", .unoptimized, uses: "AdminAPI", "AdminServer", "Backup", "BackupJobs",
-            "BackupRestore", "Benchmark", "CTasks", "Catalogue", "ChunkStore", "Cloud",
+            "BackupRestore", "Benchmark", "Catalogue", "ChunkStore", "Cloud",
             "ClusterView", "Coordinator", "Core", "Discovery", "EventSinks", "HTTPTransport", "IAM",
             "Messages", "MinIO", "NodeAssembly", "NodeConfiguration", "NodeSettings", "ObjectStore",
-            "Provisioning", "Replication", "S3", "S3Base", "S3Client", "Simulation", "Telemetry",
+            "Provisioning", "Replication", "S3", "S3Base", "S3Client", "Telemetry",
             "Vault", "Wire", "ArgumentParser", "AsyncHTTPClient", "Logging", "NIOCore", "NIOHTTP1",
             "NIOPosix", "NIOSSL", "UnixSignals"),
         module(
@@ -205,6 +205,9 @@ let groups: KeyValuePairs<String, [Target]> = [
             "AsyncHTTPClient", "CoreMetrics", "Logging", "NIOCore", "NIOSSL"),
         executable(
             "dstnode", uses: "CAllocator", "CBuild", "CLI", "CSQLite", "NodeAssembly", "Telemetry"),
+        executable(
+            "dstsim", uses: "CAllocator", "CBuild", "CLI", "CSQLite", "CTasks", "Core",
+            "NodeAssembly", "Simulation", "Telemetry", "ArgumentParser"),
     ],
 ]
 
@@ -306,7 +309,7 @@ let fuzzed: [Target.Dependency] = [
 let package = Package(
     name: "dstorage",
     platforms: [.macOS(.v15)],
-    products: [.executable(name: "dstnode", targets: ["dstnode"])],
+    products: ["dstnode", "dstsim"].map { .executable(name: $0, targets: [$0]) },
     traits: [.trait(name: Build.mutations, description: "Deliberate bugs, to test the tests.")],
     // Exact versions, so that every build compiles the code that was tested.
     dependencies: [
@@ -383,7 +386,7 @@ enum Build {
     static let isFuzzed = Context.environment["DST_FUZZ"] != nil
     /// The trait that compiles in the deliberate bugs of `Mutation`, for `scripts/test mutations`.
     static let mutations = "DST_MUTATIONS"
-    /// Only dstnode may use CBuild, which this changes with each commit.
+    /// Only executables may use CBuild, which this changes with each commit.
     static let commit: [CSetting] =
         Context.environment["DST_COMMIT"].map { [.define("DST_COMMIT", to: $0)] } ?? []
 

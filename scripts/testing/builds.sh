@@ -20,7 +20,7 @@ beside_release_build() {
     stop_if_failed
 }
 
-# build_all FUNCTION...: also builds the Swift tests.
+# build_all FUNCTION...: also builds the simulator and the Swift tests.
 build_all() {
     beside_release_build "$@"
     step build-tests compile_tests
@@ -30,7 +30,7 @@ build_all() {
 compile_tests() {
     local before
     before=$(product_objects)
-    compile --product dstoragePackageTests || return
+    compile --product dstoragePackageTests && compile --product dstsim || return
     [ "${CI:-}" = true ] || return 0
     diff <(echo "$before") <(product_objects) ||
         { echo "error: the test build compiled modules of the binary again" && return 1; }

@@ -27,7 +27,7 @@ suite_folders() {
     case $1 in
     project) echo .ci docs scripts ;;
     upgrade) echo Tests/Fixtures ;;
-    simulations) echo Sources/Simulation ;;
+    simulations) echo Sources/Simulation Sources/Program/dstsim ;;
     console) echo Sources/Server/CConsole ;;
     cloud) echo Sources/External/Cloud Sources/External/Discovery ;;
     templates) echo cloud ;;

@@ -3,7 +3,7 @@
 
 # These use sockets or wait for real time.
 SOCKETS='^(GatewayTests|WireTests|CoordinatorTests|ObjectStoreTests|CloudTests|StorageNodeTests)\.'
-SOCKETS+='|^S3ClientTests\.|^DiscoveryTests\.DNS(Transport|Resolver)Tests'
+SOCKETS+='|^S3ClientTests\.|^DiscoveryTests\.DNSResolverTests'
 SOCKETS+='|^NodeTests\.(BenchRunner|NotifySocket|Departure|LaunchWatch|FallbackWatchdog)Tests'
 # These share process-wide state, such as SQLite's random numbers.
 SIMULATIONS='^SimulationTests\.'
@@ -20,7 +20,7 @@ STEP_PREFIX=''
 # Simulations are about 4 % faster with these settings of malloc.
 SIMULATION_MALLOC=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=4096:glibc.malloc.mxfast=0
 # DST_TESTS turns on Invariant.check.
-SIMULATE=(env DST_TESTS=1 "GLIBC_TUNABLES=$SIMULATION_MALLOC" "$DSTNODE" simulate)
+SIMULATE=(env DST_TESTS=1 "GLIBC_TUNABLES=$SIMULATION_MALLOC" "$ROOT/.build/release/dstsim")
 
 unit_tests() {
     step "${STEP_PREFIX}unit-tests" "${SWIFT_TESTS[@]}" --skip "$SOCKETS" --skip "$SIMULATIONS" --skip "$FUZZ"
@@ -72,7 +72,7 @@ cluster_seeds() {
 }
 
 mutation_tests() {
-    mutation_build dstnode
+    mutation_build dstsim
     mutation_build dstoragePackageTests
     stop_if_failed
     together mutation_unit_tests known_mutations
@@ -84,7 +84,7 @@ mutation_unit_tests() {
         --filter MutationTests
 }
 
-known_mutations() { DST_TESTS=1 step known-mutations "$MUTATION_BUILD/dstnode" simulate mutations --known; }
+known_mutations() { DST_TESTS=1 step known-mutations "$MUTATION_BUILD/dstsim" mutations --known; }
 
 demangled() { "$@" 2>&1 | swift demangle --simplified; }
 

@@ -49,7 +49,7 @@ struct Dstnode: AsyncParsableCommand {
                 ]),
             CommandGroup(
                 name: "Testing",
-                subcommands: [ProveCommand.self, BenchCommand.self, SimulateCommand.self]),
+                subcommands: [ProveCommand.self, BenchCommand.self]),
         ])
 }
 

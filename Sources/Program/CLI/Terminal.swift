@@ -2,7 +2,7 @@ import Core
 import Foundation
 
 /// The output of commands: results on standard output, errors and progress on standard error.
-enum Terminal {
+package enum Terminal {
     static var isOutputInteractive: Bool { isatty(STDOUT_FILENO) == 1 }
 
     /// The width at which sentences are wrapped: the terminal's, within what is easy to read.
@@ -18,9 +18,11 @@ enum Terminal {
         return poll(&output, 1, 0) > 0
     }
 
-    static func print(_ text: String) { write(escapingControls(text) + "\n", to: STDOUT_FILENO) }
+    package static func print(_ text: String) {
+        write(escapingControls(text) + "\n", to: STDOUT_FILENO)
+    }
 
-    static func printError(_ text: String) {
+    package static func printError(_ text: String) {
         write(escapingControls(text) + "\n", to: STDERR_FILENO)
     }
 
@@ -32,13 +34,13 @@ enum Terminal {
     }
 
     /// Rewrites the progress line on a terminal. Prints nothing otherwise.
-    static func progress(_ text: String) {
+    package static func progress(_ text: String) {
         guard isatty(STDERR_FILENO) == 1 else { return }
         write("\r\u{1B}[K" + text, to: STDERR_FILENO)
     }
 
     /// Ends the line that ``progress(_:)`` keeps rewriting.
-    static func endProgress() { progress("") }
+    package static func endProgress() { progress("") }
 
     /// Returns only if the operator agrees, for a command that has `--yes`.
     static func confirm(_ action: String) throws(CommandFailure) {

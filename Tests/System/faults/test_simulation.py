@@ -1,4 +1,4 @@
-"""`dstnode simulate cluster`: a seed is a whole world, and the same one each time."""
+"""`dstsim cluster`: a seed is a whole world, and the same one each time."""
 
 import os
 import re
@@ -8,13 +8,13 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from cluster import DSTNODE, wait_until
+from cluster import DSTSIM, wait_until
 
 
 class Simulation(unittest.TestCase):
     def simulate(self, *arguments):
         return subprocess.run(
-            [DSTNODE, "simulate", "cluster", *map(str, arguments)],
+            [DSTSIM, "cluster", *map(str, arguments)],
             capture_output=True,
             text=True,
             timeout=300,
@@ -76,10 +76,10 @@ class Simulation(unittest.TestCase):
         self.assertIn("ran 18 of 18 seeds", played.stderr)
 
     def test_a_world_is_the_same_in_a_process_of_its_own(self):
-        """`simulate world` plays what `simulate cluster` has played"""
+        """`dstsim world` plays what `dstsim cluster` has played"""
         world = ["--seed", "4", "--scenario", "swarm", "--seconds", "10", "--only", "0,1"]
         alone = subprocess.run(
-            [DSTNODE, "simulate", "world", *world], capture_output=True, text=True, timeout=300
+            [DSTSIM, "world", *world], capture_output=True, text=True, timeout=300
         )
         self.assertIn("seed 4, swarm: ready", alone.stdout)
         self.assertEqual(alone.stdout, self.simulate(*world).stdout)
@@ -113,7 +113,7 @@ class Simulation(unittest.TestCase):
 
     def interfere(self, act, *arguments):
         """What a run tells that fails as `act(id, options)` is done to each world's process."""
-        command = [DSTNODE, "simulate", *map(str, arguments)]
+        command = [DSTSIM, *map(str, arguments)]
         environment = {**os.environ, "SWIFT_BACKTRACE": "enable=no"}
         directories = set()
 

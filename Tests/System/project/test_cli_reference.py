@@ -31,7 +31,6 @@ GROUPS = {
     "provider": ("dstnode iam provider create", "dstnode iam provider update"),
     "target": ("dstnode target add", "dstnode target update"),
     "recovery": ("dstnode restore", "dstnode recover"),
-    "scenario": ("dstnode simulate cluster", "dstnode simulate world"),
 }
 INTRODUCTION = f"""# CLI reference
 

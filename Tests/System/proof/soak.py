@@ -45,7 +45,7 @@ class Processes:
 
 
 class Worlds:
-    """Whole clusters in one thread: `dstnode simulate cluster`."""
+    """Whole clusters in one thread: `dstsim cluster`."""
 
     jobs_max = 64
     # To heal, to settle, and to look for the fewest disasters that a world fails with.
@@ -60,7 +60,7 @@ class Worlds:
     def command(self, seed, _):
         told = ["--seconds", str(int(self.seconds))] if self.seconds else []
         told += ["--replay-every", str(self.REPLAYED)]
-        return [os.environ["DSTNODE"], "simulate", "cluster", "--seed", str(seed), *told]
+        return [os.environ["DSTSIM"], "cluster", "--seed", str(seed), *told]
 
     def told(self, output, _):
         """The scenario and operations."""

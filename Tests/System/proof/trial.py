@@ -3,8 +3,8 @@
 import argparse
 import json
 import random
+import shutil
 import signal
-import subprocess
 import sys
 import time
 import traceback
@@ -264,13 +264,8 @@ def run(seed, seconds, bug="", program=DSTNODE):
 
 def knows_bugs(program):
     """Whether it is a build in which bugs can be switched on."""
-    try:
-        told = subprocess.run(
-            [program, "simulate", "mutations", "--list"], capture_output=True, text=True
-        )
-    except OSError:
-        return False
-    return told.returncode == 0
+    path = shutil.which(program)
+    return path is not None and b"a mutation (deliberate bug) is enabled" in Path(path).read_bytes()
 
 
 def main():

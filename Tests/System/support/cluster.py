@@ -20,6 +20,7 @@ from certificates import Authority
 from ports import free_ports
 
 DSTNODE = os.environ.get("DSTNODE", "dstnode")
+DSTSIM = os.path.join(os.path.dirname(DSTNODE), "dstsim")
 LOGS = Path(os.environ.get("DST_TEST_LOGS", Path(tempfile.gettempdir()) / "dst-logs"))
 
 

@@ -120,7 +120,7 @@ import Testing
                 == .remove(node(3)))
     }
 
-    /// Found by `simulate cluster --scenario lost-coordinator --seed 7`: four voters, two of them
+    /// Found by `dstsim cluster --scenario lost-coordinator --seed 7`: four voters, two of them
     /// lost with their disks, can never elect a leader again.
     @Test func `the group keeps its quorum if the replacement is lost as well`() {
         // At each step of a replacement the newcomer is lost: two voters of at most three remain.

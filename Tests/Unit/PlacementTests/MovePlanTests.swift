@@ -166,7 +166,7 @@ struct MovePlanTests {
         #expect(last.waitingCount == 1)
     }
 
-    /// Found by `simulate cluster --scenario lost-disk --seed 1`: the map shrank to one replica
+    /// Found by `dstsim cluster --scenario lost-disk --seed 1`: the map shrank to one replica
     /// node while the others were isolated, and forgot them. When that node's disk was lost, their
     /// intact copies could no longer be found.
     @Test func `a lost replica node stays in the map when there are too few nodes`() {

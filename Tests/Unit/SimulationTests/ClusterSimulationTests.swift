@@ -4,7 +4,7 @@ import Testing
 
 @testable import Simulation
 
-/// Whole clusters. Many more seeds: `dstnode simulate cluster`.
+/// Whole clusters. Many more seeds: `dstsim cluster`.
 @Suite(.serialized) struct ClusterSimulationTests {
     private func run(_ scenario: String, _ seed: UInt64) throws -> SimulationRun {
         SimulationRun(seed: seed, try #require(Scenario.named(scenario)), milliseconds: 10_000)

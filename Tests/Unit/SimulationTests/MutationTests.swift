@@ -4,7 +4,7 @@ import Testing
 
 #if DST_MUTATIONS
     /// Checks the mutations that a few runs of one component detect, and two that need a cluster.
-    /// `dstnode simulate mutations --known`, which `scripts/test mutations` runs, checks all.
+    /// `dstsim mutations --known`, which `scripts/test mutations` runs, checks all.
     @Suite(.serialized) struct MutationTests {
         static let quick =
             KnownMutation.all.filter { $0.isQuick && $0.isOfComponent }.map(\.mutation)

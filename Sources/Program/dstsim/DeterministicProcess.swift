@@ -27,7 +27,7 @@ enum DeterministicProcess {
     struct CannotRestart: Error, CustomStringConvertible {
         let reason: String
         var description: String {
-            "dstnode could not re-execute itself (\(reason)): set \(variable)=1"
+            "dstsim could not re-execute itself (\(reason)): set \(variable)=1"
         }
     }
 }

@@ -1,14 +1,16 @@
 import ArgumentParser
+import CLI
 import Core
 import Simulation
 import Telemetry
 
-/// `dstnode simulate`: deterministic simulations with injected faults, of whole clusters or of one
+/// `dstsim`: deterministic simulations with injected faults, of whole clusters or of one
 /// component.
 struct SimulateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "simulate",
+        commandName: "dstsim",
         abstract: "Run deterministic simulation tests with fault injection.",
+        version: BuildInfo.version,
         subcommands: subcommands,
         defaultSubcommand: SimulateClusterCommand.self)
 

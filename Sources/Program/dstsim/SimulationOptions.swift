@@ -7,7 +7,7 @@ struct SimulationOptions: ParsableArguments {
 
     @Option(help: "The seed, or the first of them.")
     var seed: UInt64 = 0
-    @Option(help: "The fault scenario. Default: chosen by the seed. See simulate --list.")
+    @Option(help: "The fault scenario. Default: chosen by the seed. See dstsim --list.")
     var scenario: String?
     @Option(help: "Length of the fault phase in simulated seconds. Default: the scenario's.")
     var seconds: UInt64?
@@ -26,7 +26,7 @@ struct SimulationOptions: ParsableArguments {
             throw ValidationError("--seconds and --ticks are alternatives; use one")
         }
         if let scenario, Scenario.named(scenario) == nil {
-            throw ValidationError("no scenario is called '\(scenario)' (see simulate --list)")
+            throw ValidationError("no scenario is called '\(scenario)' (see dstsim --list)")
         }
         if let only, Self.numbers(only) == nil {
             throw ValidationError("--only takes numbers, separated by commas")

@@ -1,7 +1,8 @@
 import ArgumentParser
+import CLI
 import Simulation
 
-/// `dstnode simulate cluster`: simulates whole clusters, each seed in a child process, and shrinks
+/// `dstsim cluster`: simulates whole clusters, each seed in a child process, and shrinks
 /// the first failure.
 struct SimulateClusterCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -104,7 +105,7 @@ struct SimulateClusterCommand: ParsableCommand {
             Terminal.printError("  \(fault.at) ms: [\(fault.number)] \(fault)")
         }
         Terminal.printError(
-            "dstnode simulate world "
+            "dstsim world "
                 + SimulationOptions.arguments(of: smallest).joined(separator: " "))
     }
 }

@@ -1,9 +1,10 @@
 #if DST_MUTATIONS
     import ArgumentParser
+    import CLI
     import Core
     import Simulation
 
-    /// `dstnode simulate mutations`: enables each mutation (a deliberate bug) in turn, and counts
+    /// `dstsim mutations`: enables each mutation (a deliberate bug) in turn, and counts
     /// the runs until one detects it. Only in builds with `DST_MUTATIONS`.
     struct SimulateMutationsCommand: ParsableCommand {
         static let configuration = CommandConfiguration(

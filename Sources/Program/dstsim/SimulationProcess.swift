@@ -50,7 +50,7 @@ struct SimulationProcess {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: DeterministicProcess.executablePath)
         process.arguments =
-            ["simulate", "world", "--directory", directory] + SimulationOptions.arguments(of: run)
+            ["world", "--directory", directory] + SimulationOptions.arguments(of: run)
         var environment = ProcessInfo.processInfo.environment
         environment[DeterministicProcess.variable] = "1"
         process.standardInput = FileHandle.nullDevice

@@ -1,9 +1,10 @@
 import ArgumentParser
+import CLI
 import Core
 import Simulation
 import Telemetry
 
-/// `dstnode simulate world`: one cluster simulation in this process. `simulate cluster` starts it
+/// `dstsim world`: one cluster simulation in this process. `dstsim cluster` starts it
 /// for each seed.
 struct SimulateRunCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
