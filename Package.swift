@@ -14,115 +14,132 @@ let groups: KeyValuePairs<String, [Target]> = [
             name: "CSQLite", dependencies: ["CCore"], linkerSettings: [.linkedLibrary("sqlite3")]),
         .target(name: "CTasks", dependencies: ["CCore"]),
         .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
-        module("Core", uses: "CCore", "CLibCrypto"),
-        module("NodeSettings", .unoptimized, uses: "Core", "Logging"),
-        module("SQLite", uses: "CSQLite", "Core"),
+        module("Core", .optimized, uses: "CCore", "CLibCrypto"),
+        module("NodeSettings", uses: "Core", "Logging"),
+        module("SQLite", .optimized, uses: "CSQLite", "Core"),
     ],
     "Protocols": [
-        module("AdminAPI", .unoptimized, uses: "Core", "S3"),
-        module("MessageTypes", uses: "SwiftProtobuf"),
+        module("AdminAPI", uses: "Core", "S3"),
+        module("MessageTypes", .optimized, uses: "SwiftProtobuf"),
         module(
-            "Messages", excluding: ["Protos"], uses: "Core", "MessageTypes", "SystemMessageTypes",
+            "Messages", .optimized, excluding: ["Protos"], uses: "Core", "MessageTypes",
+            "SystemMessageTypes",
             "SwiftProtobuf"),
-        module("S3", uses: "Core", "S3Base"),
-        module("S3Base", uses: "Core"),
-        module("S3Lifecycle", uses: "Core", "S3Base"),
-        module("SystemMessageTypes", .unoptimized, uses: "MessageTypes", "SwiftProtobuf"),
+        module("S3", .optimized, uses: "Core", "S3Base"),
+        module("S3Base", .optimized, uses: "Core"),
+        module("S3Lifecycle", .optimized, uses: "Core", "S3Base"),
+        module("SystemMessageTypes", uses: "MessageTypes", "SwiftProtobuf"),
         module(
-            "Wire", uses: "Core", "Messages", "Crypto", "DequeModule", "Logging", "NIOCore",
+            "Wire", .optimized, uses: "Core", "Messages", "Crypto", "DequeModule", "Logging",
+            "NIOCore",
             "NIOPosix", "NIOSSL", "NIOTLS", "SwiftASN1", "SwiftProtobuf", "X509"),
     ],
     "External": [
         .systemLibrary(name: "CAres", providers: [.apt(["libc-ares-dev"])]),
-        module("Cloud", .unoptimized, uses: "Core", "HTTPTransport", "S3Base"),
+        module("Cloud", uses: "Core", "HTTPTransport", "S3Base"),
         module(
-            "Discovery", .unoptimized, uses: "CAres", "Cloud", "Core", "HTTPTransport", "Logging",
+            "Discovery", uses: "CAres", "Cloud", "Core", "HTTPTransport", "Logging",
             "NIOCore"),
         module(
-            "HTTPTransport", .unoptimized, uses: "Core", "S3Base", "AsyncHTTPClient", "NIOCore",
+            "HTTPTransport", uses: "Core", "S3Base", "AsyncHTTPClient", "NIOCore",
             "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS", "X509"),
         module(
-            "S3Client", uses: "Cloud", "Core", "HTTPTransport", "S3Base", "AsyncHTTPClient",
+            "S3Client", .optimized, uses: "Cloud", "Core", "HTTPTransport", "S3Base",
+            "AsyncHTTPClient",
             "NIOCore", "NIOHTTP1", "NIOSSL"),
-        module("Vault", .unoptimized, uses: "Core", "HTTPTransport", "Logging"),
+        module("Vault", uses: "Core", "HTTPTransport", "Logging"),
     ],
     "Cluster": [
         module(
-            "ClusterView", uses: "Core", "Messages", "Placement", "Wire", "Logging", "NIOCore",
+            "ClusterView", .optimized, uses: "Core", "Messages", "Placement", "Wire", "Logging",
+            "NIOCore",
             "SwiftProtobuf"),
-        module("Placement", uses: "Core"),
+        module("Placement", .optimized, uses: "Core"),
     ],
     "Storage": [
         .systemLibrary(name: "CISAL", pkgConfig: "libisal", providers: [.apt(["libisal-dev"])]),
-        module("ChunkStore", uses: "CCore", "CSQLite", "Core", "SQLite"),
-        module("ErasureCoding", uses: "CISAL", "Core", "NIOCore"),
+        module("ChunkStore", .optimized, uses: "CCore", "CSQLite", "Core", "SQLite"),
+        module("ErasureCoding", .optimized, uses: "CISAL", "Core", "NIOCore"),
         module(
-            "StorageNode", uses: "ChunkStore", "ClusterView", "Core", "ErasureCoding", "Messages",
+            "StorageNode", .optimized, uses: "ChunkStore", "ClusterView", "Core", "ErasureCoding",
+            "Messages",
             "NodeSettings", "Placement", "SQLite", "Wire", "Logging", "NIOCore", "ServiceLifecycle"),
     ],
     "Metadata": [
-        module("Catalogue", uses: "CSQLite", "Core", "Messages", "SQLite", "SwiftProtobuf"),
+        module(
+            "Catalogue", .optimized, uses: "CSQLite", "Core", "Messages", "SQLite", "SwiftProtobuf"),
         module(
             "Coordinator", uses: "Catalogue", "ClusterView", "Core", "Messages", "NodeSettings",
-            "Placement", "Raft", "RaftLog", "S3Base", "S3Lifecycle", "SQLite", "Wire", "Logging",
+            "Placement", "Raft", "RaftGroups", "RaftLog", "S3Base", "S3Lifecycle", "SQLite", "Wire",
+            "Logging",
             "NIOCore", "ServiceLifecycle", "SwiftProtobuf"),
-        module("Raft", uses: "Core", "DequeModule"),
-        module("RaftLog", uses: "Core", "Raft"),
+        module("Raft", .optimized, uses: "Core", "DequeModule"),
+        module(
+            "RaftGroups", .optimized, uses: "Catalogue", "ClusterView", "Core", "Messages", "Raft",
+            "RaftLog", "SQLite", "Wire", "Logging", "NIOCore", "SwiftProtobuf"),
+        module("RaftLog", .optimized, uses: "Core", "Raft"),
     ],
     "Objects": [
         module(
-            "ClusterClient", uses: "ClusterView", "Core", "Messages", "ObjectStore", "Placement",
+            "ClusterClient", .optimized, uses: "ClusterView", "Core", "Messages", "ObjectStore",
+            "Placement",
             "S3", "Vault", "Wire", "Logging", "NIOCore", "SwiftProtobuf"),
         module(
-            "ObjectStore", uses: "Core", "ErasureCoding", "Messages", "Placement", "S3", "NIOCore"),
+            "ObjectStore", .optimized, uses: "Core", "ErasureCoding", "Messages", "Placement", "S3",
+            "NIOCore"),
     ],
     "Identity": [
         module(
-            "Access", uses: "ClusterClient", "ClusterView", "Core", "IAM", "Messages",
+            "Access", .optimized, uses: "ClusterClient", "ClusterView", "Core", "IAM", "Messages",
             "ObjectStore", "S3", "S3Lifecycle", "Logging"),
-        module("IAM", uses: "Core", "Messages", "S3"),
-        module("IAMAPI", .unoptimized, uses: "Core", "IAM", "Messages", "S3"),
-        module("OIDC", .unoptimized, uses: "Core", "HTTPTransport", "S3Base", "JWTKit", "Logging"),
+        module("IAM", .optimized, uses: "Core", "Messages", "S3"),
+        module("IAMAPI", uses: "Core", "IAM", "Messages", "S3"),
+        module("OIDC", uses: "Core", "HTTPTransport", "S3Base", "JWTKit", "Logging"),
     ],
     "Features": [
         module(
             "Backup/Backup", uses: "Cloud", "Core", "HTTPTransport", "S3Base", "S3Client", "NIOCore"
         ),
         module(
-            "Backup/BackupJobs", .unoptimized, uses: "Access", "AdminAPI", "Backup",
+            "Backup/BackupJobs", uses: "Access", "AdminAPI", "Backup",
             "ClusterClient", "ClusterView", "Core", "Delivery", "Jobs", "Messages", "ObjectStore",
             "S3", "Wire", "Logging", "NIOCore"),
         module(
-            "Backup/BackupRestore", .unoptimized, uses: "Access", "AdminAPI", "Backup",
+            "Backup/BackupRestore", uses: "Access", "AdminAPI", "Backup",
             "BackupJobs", "Catalogue", "ClusterView", "Core", "Messages", "MigrationJobs",
             "ObjectStore", "S3", "NIOCore"),
         module(
             "Delivery/Delivery", uses: "ClusterClient", "ClusterView", "Core", "Jobs", "Messages",
             "ObjectStore", "DequeModule", "Logging"),
         module(
-            "Delivery/DeliveryJobs", .unoptimized, uses: "Access", "ClusterClient", "ClusterView",
+            "Delivery/DeliveryJobs", uses: "Access", "ClusterClient", "ClusterView",
             "Core", "Delivery", "EventSinks", "Jobs", "Messages", "Notifications", "Replication",
             "S3"),
         module(
-            "Jobs", .unoptimized, uses: "Access", "ClusterClient", "ClusterView", "Core",
+            "Jobs", uses: "Access", "ClusterClient", "ClusterView", "Core",
             "Messages", "ObjectStore", "Wire", "Logging"),
         module(
-            "Maintenance", .unoptimized, uses: "AdminAPI", "ClusterClient", "ClusterView", "Core",
+            "Maintenance", uses: "AdminAPI", "ClusterClient", "ClusterView", "Core",
             "Jobs", "Messages", "ObjectStore", "Placement", "S3", "Logging", "NIOCore"),
         module(
             "Migration/Migration", uses: "Access", "AdminAPI", "Core", "HTTPTransport", "Messages",
-            "MinIO", "ObjectStore", "Placement", "S3", "S3Client", "S3Lifecycle", "NIOCore",
+            "MinIO", "ObjectStore", "Placement", "S3", "S3Client", "S3Lifecycle", "SourceListing",
+            "NIOCore",
             "NIOSSL"),
         module(
-            "Migration/MigrationJobs", .unoptimized, uses: "Access", "AdminAPI", "ClusterClient",
+            "Migration/MigrationJobs", uses: "Access", "AdminAPI", "ClusterClient",
             "ClusterView", "Core", "Jobs", "Messages", "Migration", "MinIO", "MinIOVolume",
             "Notifications", "ObjectStore", "S3", "Logging"),
         module(
-            "Migration/MinIO", .unoptimized, uses: "AdminAPI", "CZlib", "Core", "IAM", "Messages",
+            "Migration/MinIO", uses: "AdminAPI", "CZlib", "Core", "IAM", "Messages",
             "S3", "Crypto"),
         module(
-            "Migration/MinIOVolume", uses: "Access", "Core", "ErasureCoding", "Messages",
+            "Migration/MinIOVolume", .optimized, uses: "Access", "Core", "ErasureCoding",
+            "Messages",
             "Migration", "MinIO", "ObjectStore", "S3", "NIOCore"),
+        module(
+            "Migration/SourceListing", .optimized, uses: "Core", "Messages", "ObjectStore", "S3",
+            "NIOCore"),
         .target(name: "Notifications/CKafka"),
         module(
             "Notifications/EventSinks", uses: "CKafka", "Core", "Delivery", "HTTPTransport",
@@ -132,7 +149,7 @@ let groups: KeyValuePairs<String, [Target]> = [
             "Notifications/Notifications", uses: "Core", "Delivery", "EventSinks", "Messages",
             "ObjectStore", "S3"),
         module(
-            "Provisioning", .unoptimized, uses: "AdminAPI", "Core", "IAM", "Messages", "S3",
+            "Provisioning", uses: "AdminAPI", "Core", "IAM", "Messages", "S3",
             "S3Lifecycle"),
         module(
             "Replication", uses: "Access", "AdminAPI", "Core", "Delivery", "HTTPTransport",
@@ -144,24 +161,27 @@ let groups: KeyValuePairs<String, [Target]> = [
             name: "CConsole", exclude: ["Assets", "biome.json", "tsconfig.json", "types"],
             linkerSettings: [.linkedLibrary("z")]),
         module(
-            "AdminServer", .unoptimized, uses: "Access", "AdminAPI", "Audit", "Backup",
+            "AdminServer", uses: "Access", "AdminAPI", "Audit", "Backup",
             "BackupJobs", "ClusterClient", "ClusterView", "Core", "Delivery", "DeliveryJobs",
             "EventSinks", "HTTPServer", "IAM", "IAMAPI", "Jobs", "Maintenance", "Messages",
             "Migration", "MigrationJobs", "MinIO", "ObjectStore", "Placement", "Provisioning",
             "Replication", "RequestTrace", "S3", "Vault", "Wire", "HTTPTypes", "Logging", "NIOCore",
             "SwiftProtobuf"),
         module(
-            "Audit", uses: "Access", "AdminAPI", "Core", "HTTPServer", "IAM", "Messages", "S3",
+            "Audit", .optimized, uses: "Access", "AdminAPI", "Core", "HTTPServer", "IAM",
+            "Messages", "S3",
             "Logging", "NIOCore"),
         module(
-            "Gateway", uses: "Access", "AdminAPI", "AdminServer", "Audit", "BackupJobs", "CConsole",
+            "Gateway", .optimized, uses: "Access", "AdminAPI", "AdminServer", "Audit", "BackupJobs",
+            "CConsole",
             "ClusterClient", "ClusterView", "Core", "Delivery", "DeliveryJobs", "HTTPServer",
             "HTTPTransport", "IAM", "IAMAPI", "Jobs", "Messages", "Migration", "MigrationJobs",
             "MinIO", "NodeSettings", "Notifications", "OIDC", "ObjectStore", "Placement",
             "Provisioning", "Replication", "RequestTrace", "S3", "S3Lifecycle", "Vault", "Wire",
             "HTTPTypes", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "ServiceLifecycle"),
         module(
-            "HTTPServer", uses: "Access", "Core", "NodeSettings", "ObjectStore", "S3", "Wire",
+            "HTTPServer", .optimized, uses: "Access", "Core", "NodeSettings", "ObjectStore", "S3",
+            "Wire",
             "DequeModule", "HTTPTypes", "Logging", "Metrics", "NIOCore", "NIOHTTP1"),
         module(
             "RequestTrace", uses: "Access", "AdminAPI", "Audit", "ClusterView", "Core",
@@ -169,7 +189,7 @@ let groups: KeyValuePairs<String, [Target]> = [
     ],
     "Simulation": [
         module(
-            "Simulation", .uncheckedAccess, uses: "CCore", "CSQLite", "CTasks", "Catalogue",
+            "Simulation", .simulator, uses: "CCore", "CSQLite", "CTasks", "Catalogue",
             "ChunkStore", "ClusterClient", "ClusterView", "Coordinator", "Core", "Delivery",
             "Messages", "Migration", "NodeSettings", "ObjectStore", "Placement", "Raft", "RaftLog",
             "SQLite", "StorageNode", "Wire", "DequeModule", "Logging", "NIOCore",
@@ -179,10 +199,11 @@ let groups: KeyValuePairs<String, [Target]> = [
         .target(name: "CAllocator"),
         .target(name: "CBuild", cSettings: Build.commit),
         module(
-            "Benchmark", uses: "Core", "HTTPTransport", "S3Base", "Wire", "Histogram", "NIOCore",
+            "Benchmark", .optimized, uses: "Core", "HTTPTransport", "S3Base", "Wire", "Histogram",
+            "NIOCore",
             "NIOPosix", "NIOSSL"),
         module(
-            "CLI", .unoptimized, uses: "AdminAPI", "AdminServer", "Backup", "BackupJobs",
+            "CLI", uses: "AdminAPI", "AdminServer", "Backup", "BackupJobs",
             "BackupRestore", "Benchmark", "Catalogue", "ChunkStore", "Cloud",
             "ClusterView", "Coordinator", "Core", "Discovery", "EventSinks", "HTTPTransport", "IAM",
             "Messages", "MinIO", "NodeAssembly", "NodeConfiguration", "NodeSettings", "ObjectStore",
@@ -190,7 +211,7 @@ let groups: KeyValuePairs<String, [Target]> = [
             "Vault", "Wire", "ArgumentParser", "AsyncHTTPClient", "Logging", "NIOCore", "NIOHTTP1",
             "NIOPosix", "NIOSSL", "UnixSignals"),
         module(
-            "NodeAssembly", .unoptimized, uses: "AdminAPI", "AdminServer", "Audit", "Backup",
+            "NodeAssembly", uses: "AdminAPI", "AdminServer", "Audit", "Backup",
             "BackupJobs", "CAllocator", "CLibCrypto", "CSQLite", "Catalogue", "ChunkStore", "Cloud",
             "ClusterView", "Coordinator", "Core", "Delivery", "DeliveryJobs", "Discovery",
             "Gateway", "HTTPServer", "Messages", "MigrationJobs", "MinIOVolume",
@@ -198,10 +219,11 @@ let groups: KeyValuePairs<String, [Target]> = [
             "Vault", "Wire", "Logging", "NIOCore", "NIOPosix", "NIOSSL", "ServiceLifecycle",
             "UnixSignals"),
         module(
-            "NodeConfiguration", .unoptimized, uses: "AdminAPI", "Backup", "Cloud", "Core",
+            "NodeConfiguration", uses: "AdminAPI", "Backup", "Cloud", "Core",
             "HTTPTransport", "NodeSettings", "Provisioning", "Vault", "Wire", "Yams"),
         module(
-            "Telemetry", uses: "Audit", "Core", "HTTPTransport", "NodeSettings", "S3Base",
+            "Telemetry", .optimized, uses: "Audit", "Core", "HTTPTransport", "NodeSettings",
+            "S3Base",
             "AsyncHTTPClient", "CoreMetrics", "Logging", "NIOCore", "NIOSSL"),
         executable(
             "dstnode", uses: "CAllocator", "CBuild", "CLI", "CSQLite", "NodeAssembly", "Telemetry"),
@@ -220,7 +242,7 @@ let withoutS3 = ["Coordinator", "StorageNode", "Cloud", "Backup", "S3Client"]
 let unitTests: [Target] = [
     .target(name: "CTestDefaults"),
     module(
-        "ObjectStoreModel", .unoptimized, uses: "Core", "Messages", "Migration", "ObjectStore",
+        "ObjectStoreModel", uses: "Core", "Messages", "Migration", "ObjectStore",
         "NIOCore"),
     tests("AdminAPI", uses: "AdminAPI", "Core", "IAM", "S3"),
     tests(
@@ -402,26 +424,37 @@ enum Build {
         ]
         + (isFuzzed ? [.unsafeFlags(["-sanitize=fuzzer,address", "-assert-config", "Debug"])] : [])
     /// Tests run once, so optimizing them takes longer than it saves.
-    static let tests: [SwiftSetting] = language + [.unoptimized]
+    static let tests: [SwiftSetting] = language + Optimization.unoptimized.settings
 }
 
-extension SwiftSetting {
-    /// For modules that handle neither requests nor bytes in bulk: a third of the compile time.
-    /// The second flag avoids a second compiler for the module file.
-    static let unoptimized = unsafeFlags(
-        ["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))
-    /// For the simulator, never for a node's code: these checks take a twentieth of a run.
-    static let uncheckedAccess = unsafeFlags(
-        ["-enforce-exclusivity=unchecked"], .when(configuration: .release))
+/// Optimizing takes two thirds of the compile time, so a module must ask for it.
+enum Optimization {
+    case unoptimized
+    /// For modules on a request's path, and those that loop over bytes.
+    case optimized
+    /// Also without exclusivity checks, which take a twentieth of a run. Never for a node's code.
+    case simulator
+
+    var settings: [SwiftSetting] {
+        let flags: [String] =
+            switch self {
+            // The second flag avoids a second compiler for the module file.
+            case .unoptimized: ["-Onone", "-no-emit-module-separately-wmo"]
+            case .optimized: []
+            case .simulator: ["-enforce-exclusivity=unchecked"]
+            }
+        return flags.isEmpty ? [] : [.unsafeFlags(flags, .when(configuration: .release))]
+    }
 }
 
 /// - Parameter name: `FEATURE/NAME` for a module in a feature's folder.
 func module(
-    _ name: String, _ flags: SwiftSetting..., excluding: [String] = [], uses: Target.Dependency...
+    _ name: String, _ optimization: Optimization = .unoptimized, excluding: [String] = [],
+    uses: Target.Dependency...
 ) -> Target {
     .target(
         name: name, dependencies: uses, exclude: excluding,
-        swiftSettings: Build.modules + (Build.isFuzzed ? [] : flags))
+        swiftSettings: Build.modules + (Build.isFuzzed ? [] : optimization.settings))
 }
 
 func tests(_ name: String, excluding: [String] = [], uses: Target.Dependency...) -> Target {
@@ -501,7 +534,10 @@ if let checked = Context.environment["DST_CHECK"] {
 }
 
 let used = Set(modules.values.flatMap(\.uses))
-let reexports = ["S3": ["S3Base"], "Messages": ["MessageTypes", "SystemMessageTypes"]]
+let reexports = [
+    "S3": ["S3Base"], "Messages": ["MessageTypes", "SystemMessageTypes"],
+    "Coordinator": ["RaftGroups"], "Migration": ["SourceListing"],
+]
 for target in package.targets {
     let names = Set(target.uses + target.uses.flatMap { reexports[$0] ?? [] })
     target.dependencies = names.sorted().map { name in

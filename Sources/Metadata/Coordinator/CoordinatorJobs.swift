@@ -157,11 +157,11 @@ struct CoordinatorJobs: Sendable {
 
     /// Whether the cluster is healthy and no partition is moving, so that polling may slow down.
     /// `context.follower` has the state received from the system range's leader, and a default
-    /// `ReplicaHealth()` means that a local replica has no known problem.
+    /// `.healthy` means that a local replica has no known problem.
     private var isQuiescent: Bool {
         get async {
             guard context.follower.isFresh, context.follower.state.areAllMembersUp,
-                consensus.ranges.allSatisfy({ context.consensus.health(of: $0) == ReplicaHealth() })
+                consensus.ranges.allSatisfy({ context.consensus.health(of: $0) == .healthy })
             else { return false }
             guard consensus.isLeader(.system) else { return true }
             // A heartbeat counts as late well before its node becomes suspect, so that the idle

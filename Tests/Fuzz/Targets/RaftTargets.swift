@@ -7,6 +7,7 @@ import SwiftProtobuf
 import Wire
 
 @testable import Coordinator
+@testable import RaftGroups
 @testable import RaftLog
 
 let raftTargets = [

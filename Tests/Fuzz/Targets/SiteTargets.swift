@@ -7,6 +7,7 @@ import S3
 import S3Client
 
 @testable import Migration
+@testable import SourceListing
 
 let siteTargets = [
     FuzzTarget(name: "source-replies", runCount: 6_000, seeds: sourceSeeds, run: feedSource),

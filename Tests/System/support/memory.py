@@ -42,6 +42,6 @@ def resident_max(role):
         readers = limit(catalogue, "readersMax") * limit(catalogue, "readerCacheKiB")
         caches = (limit(catalogue, "writerCacheKiB") + readers) * KIB
         entries = limit(raft, "unappliedBytesMax") + limit(raft, "tailBytesMax")
-        messages = limit("Coordinator/Consensus/RaftHostLimits", "messageBytesQueuedMax")
+        messages = limit("RaftGroups/RaftHostLimits", "messageBytesQueuedMax")
         budget = RANGES * (caches + entries) + messages
     return budget + ALLOWANCE_BYTES

@@ -6,6 +6,7 @@ import Synchronization
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 /// A store whose disk fails while others wait for it.
 private final class FailingStore: CatalogueStore {

@@ -8,6 +8,7 @@ import Testing
 import Wire
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite(.timeLimit(.minutes(2))) struct CatalogueAccessTests {
     private func roles(_ check: (NodeRole) throws -> Void) -> Set<NodeRole> {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct CatalogueBudgetTests {
     @Test func `a large or unknown disk has the full reserves`() {

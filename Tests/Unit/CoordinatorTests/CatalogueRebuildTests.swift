@@ -8,6 +8,7 @@ import Synchronization
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite(.timeLimit(.minutes(5))) struct CatalogueRebuildTests {
     private struct Killed: Error {}

@@ -4,6 +4,7 @@ import Synchronization
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct ChangeWaitersTests {
     @Test("a long poll ends with a new revision, and when the coordinator stops")

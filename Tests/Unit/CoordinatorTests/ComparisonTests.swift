@@ -4,6 +4,7 @@ import Messages
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 private func node(_ number: Int) -> NodeID { NodeID(high: 0, low: UInt64(number)) }
 private func nodes(_ numbers: Int...) -> Set<NodeID> { Set(numbers.map(node)) }

@@ -7,6 +7,7 @@ import Testing
 import Wire
 
 @testable import Coordinator
+@testable import RaftGroups
 
 struct ConsensusPartsTests {
     private let from = NodeID(high: 1, low: 1)

@@ -9,6 +9,7 @@ import RaftLog
 import Synchronization
 
 @testable import Coordinator
+@testable import RaftGroups
 
 let testRange = RangeID(rawValue: 1)
 

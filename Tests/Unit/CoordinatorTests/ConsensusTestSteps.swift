@@ -3,6 +3,7 @@ import NIOCore
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 /// Shuts the cluster down after `body`, even if that throws.
 func withCluster(

@@ -7,6 +7,7 @@ import Synchronization
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite(.serialized, .timeLimit(.minutes(5)))
 struct ConsensusTests {

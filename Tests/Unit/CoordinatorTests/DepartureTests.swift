@@ -4,6 +4,7 @@ import Messages
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct DepartureTests {
     private func node(_ number: UInt64) -> NodeID { NodeID(high: 0, low: number) }

@@ -4,6 +4,7 @@ import Placement
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 struct EvictionPlanTests {
     private let histories: [ProtoHistory] = [1500, 100].map { bytes in

@@ -6,6 +6,7 @@ import Testing
 import Wire
 
 @testable import Coordinator
+@testable import RaftGroups
 
 /// A cluster that an earlier release has left below the floor.
 @Suite struct FeatureFloorTests {

@@ -2,6 +2,7 @@ import Raft
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct FollowerBacklogTests {
     private func item(_ index: Int, bytes: Int = 1) -> ApplyLane.Item {

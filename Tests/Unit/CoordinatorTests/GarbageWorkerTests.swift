@@ -9,6 +9,7 @@ import Testing
 import Wire
 
 @testable import Coordinator
+@testable import RaftGroups
 
 /// Which rows leave the garbage queue, and when, such as while a storage node is down.
 @Suite struct GarbageWorkerTests {

@@ -2,6 +2,7 @@ import Core
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct GroupReadinessTests {
     private static let me: UInt64 = 4

@@ -3,6 +3,7 @@ import Raft
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct HeldRepliesTests {
     private let peer = NodeID(high: 0, low: 2)

@@ -4,6 +4,7 @@ import RaftLog
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite(.timeLimit(.minutes(2))) struct LogLaneTests {
     private let segmentBytes = 64 << 10

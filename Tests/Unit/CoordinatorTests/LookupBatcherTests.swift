@@ -4,6 +4,7 @@ import Synchronization
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite(.timeLimit(.minutes(2))) struct LookupBatcherTests {
     /// Stands in for the reader threads and the callers.

@@ -6,6 +6,7 @@ import Testing
 import Wire
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct NodeControllerTests {
     private let consensus = FakeConsensus()

@@ -7,6 +7,7 @@ import RaftLog
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 /// A coordinator that was replaced in one group while it was down. It has no contact with that
 /// group's leader, so its last entries are neither committed nor truncated. It leads another group.

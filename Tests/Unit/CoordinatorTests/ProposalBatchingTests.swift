@@ -3,6 +3,7 @@ import Raft
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct ProposalBatchingTests {
     private func at(_ milliseconds: UInt64) -> MonotonicTime {

@@ -7,6 +7,7 @@ import Testing
 import Wire
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite(.timeLimit(.minutes(2))) struct RaftTransportTests {
     private static let cluster = ClusterID(high: 0, low: 9)

@@ -9,6 +9,7 @@ import Testing
 import Wire
 
 @testable import Coordinator
+@testable import RaftGroups
 
 /// A range with a repair queue and nothing else, led by this node.
 private final class RepairQueue: Consensus {

@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct SlowLogTests {
     @Test(arguments: [(1, true), (2, true), (3, false)])

@@ -4,6 +4,7 @@ import Synchronization
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite(.serialized, .timeLimit(.minutes(5))) struct SnapshotDiskSpaceTests {
     /// A disk whose free space the test sets, and that counts how often it is sampled.

@@ -4,6 +4,7 @@ import Synchronization
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite(.serialized, .timeLimit(.minutes(5))) struct SnapshotLeadershipTests {
     enum Cause: CaseIterable { case balancing, slowDisk }

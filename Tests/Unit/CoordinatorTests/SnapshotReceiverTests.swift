@@ -6,6 +6,7 @@ import Testing
 import Wire
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct SnapshotReceiverTests {
     /// Term 0 marks a replacement that was not requested, and term 1 is over.

@@ -5,6 +5,7 @@ import Synchronization
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct SnapshotTransferTests {
     private static let step = RaftHostLimits.resumption.stepBytes

@@ -8,6 +8,7 @@ import Synchronization
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 /// A wall clock that tests set.
 private final class WallClock: Clocks {

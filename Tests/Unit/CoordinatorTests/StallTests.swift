@@ -3,6 +3,7 @@ import Synchronization
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 struct StallTests {
     @Test func `only work that makes no progress is a stall`() {

@@ -4,6 +4,7 @@ import Raft
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite(.timeLimit(.minutes(5))) struct StalledLogTests {
     /// Whether the host leads and is not transferring. Leaves a write on each member's log.

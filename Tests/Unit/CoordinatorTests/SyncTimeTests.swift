@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct SyncTimeTests {
     @Test func `the sync time excludes the wait for the previous sync`() {

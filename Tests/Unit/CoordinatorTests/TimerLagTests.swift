@@ -1,6 +1,7 @@
 import Testing
 
 @testable import Coordinator
+@testable import RaftGroups
 
 @Suite struct TimerLagTests {
     @Test func `delays add up, and are forgotten after ten ticks`() {

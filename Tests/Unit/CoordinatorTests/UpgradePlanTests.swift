@@ -7,6 +7,7 @@ import Testing
 import Wire
 
 @testable import Coordinator
+@testable import RaftGroups
 
 /// Nodes whose binaries support different feature versions.
 @Suite struct UpgradePlanTests {

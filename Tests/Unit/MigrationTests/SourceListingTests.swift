@@ -5,6 +5,7 @@ import ObjectStore
 import Testing
 
 @testable import Migration
+@testable import SourceListing
 
 @Suite struct SourceListingTests {
     private func entry(

@@ -5,6 +5,7 @@ import Synchronization
 import Testing
 
 @testable import Migration
+@testable import SourceListing
 @testable import ObjectStore
 @testable import ObjectStoreModel
 

@@ -7,6 +7,7 @@ import Synchronization
 import Testing
 
 @testable import Migration
+@testable import SourceListing
 @testable import ObjectStore
 
 @Suite(.timeLimit(.minutes(2))) struct ImportPartsTests {

@@ -177,3 +177,22 @@ extension RemoteBucket {
         }
     }
 }
+
+extension ListingQuery {
+    func request(bucket: String) -> SourceRequest {
+        var request = SourceRequest(bucket: bucket, idleLimit: SourceLimits.listing)
+        if withVersions { request.add("versions") } else { request.add("list-type", "2") }
+        request.add("encoding-type", "url")
+        request.add("max-keys", "\(limit)")
+        if withOwner { request.add("fetch-owner", "true") }
+        if withMetadata { request.add("metadata", "true") }
+        let markerName = withVersions ? "key-marker" : "start-after"
+        for item in [("prefix", prefix), ("delimiter", delimiter), (markerName, marker)]
+        where !item.1.isEmpty {
+            request.query.append(item)
+        }
+        if let versionMarker { request.add("version-id-marker", versionMarker) }
+        if let token { request.add("continuation-token", token) }
+        return request
+    }
+}

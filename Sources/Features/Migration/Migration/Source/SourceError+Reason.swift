@@ -10,4 +10,9 @@ extension SourceError {
         case .unreadable(let text), .unavailable(let text), .refused(let text, _): text
         }
     }
+
+    /// The source confirms that it has no such bucket.
+    package static func missingBucket(_ name: String) -> SourceError {
+        .refused(SourceBucket.absence(of: name), isMissingBucket: true)
+    }
 }

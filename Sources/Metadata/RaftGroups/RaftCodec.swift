@@ -260,16 +260,16 @@ enum RaftCodec {
 
 /// The Raft term and membership at a store's applied index, which the store keeps as opaque bytes.
 /// With it, a store or a snapshot identifies its own position in the log.
-struct StoreNote: Hashable, Sendable {
-    var term: Term
+package struct StoreNote: Hashable, Sendable {
+    package var term: Term
     var membership: Membership
 
-    init(term: Term, membership: Membership) {
+    package init(term: Term, membership: Membership) {
         self.term = term
         self.membership = membership
     }
 
-    var bytes: [UInt8] {
+    package var bytes: [UInt8] {
         let note = ProtoRaftNote.with {
             $0.term = term.rawValue
             $0.membership = RaftCodec.encode(membership)
@@ -278,7 +278,7 @@ struct StoreNote: Hashable, Sendable {
     }
 
     /// - Returns: `nil` if the note is empty (nothing was applied) or cannot be decoded.
-    init?(bytes: [UInt8]) {
+    package init?(bytes: [UInt8]) {
         guard !bytes.isEmpty, let note = try? ProtoRaftNote(serializedBytes: bytes),
             let membership = try? RaftCodec.decode(note.membership),
             let term = try? RaftCodec.term(note.term)
@@ -287,7 +287,7 @@ struct StoreNote: Hashable, Sendable {
     }
 
     /// The log position and membership of a store that has this note and has applied up to `index`.
-    func mark(at index: UInt64) -> SnapshotMark {
+    package func mark(at index: UInt64) -> SnapshotMark {
         SnapshotMark(
             position: LogPosition(index: LogIndex(rawValue: index), term: term),
             membership: membership)

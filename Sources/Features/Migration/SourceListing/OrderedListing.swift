@@ -7,7 +7,7 @@ import S3
 ///
 /// Stores disagree on what follows a version marker that is null or has been deleted. So a page
 /// ends between two keys if it can. Otherwise the next one overlaps it, to prove there is no gap.
-struct OrderedListing {
+package struct OrderedListing {
     /// Two versions of overlap, and one entry that shows whether the last key is complete. With
     /// `max-keys=1`, MinIO would also end a listing early.
     private static let extraEntries = 3
@@ -15,14 +15,18 @@ struct OrderedListing {
     private static let minIOTag = Array("[minio_cache:v2".utf8)
     private static let newListingTag = minIOTag + ",return:]".utf8
 
-    var scope: ListingScope
+    package var scope: ListingScope
     let cursor: ListingCursor
-    let isMinIO: Bool
+    package let isMinIO: Bool
     /// The source has shown that it understands ``minIOTag``.
     let usesTags: Bool
 
+    package init(scope: ListingScope, cursor: ListingCursor, isMinIO: Bool, usesTags: Bool) {
+        (self.scope, self.cursor, self.isMinIO, self.usesTags) = (scope, cursor, isMinIO, usesTags)
+    }
+
     /// Whether the server has added its tag to the marker of a truncated page.
-    static func showsTag(_ document: ListingDocument) -> Bool {
+    package static func showsTag(_ document: ListingDocument) -> Bool {
         let token = document.nextToken.flatMap { Base64.decode($0) }
         guard let marker = token ?? document.nextMarker, !tag(of: marker).isEmpty else {
             return false
@@ -30,7 +34,7 @@ struct OrderedListing {
         return !document.entries.contains { $0.name == marker }
     }
 
-    var query: ListingQuery {
+    package var query: ListingQuery {
         var query = ListingQuery(
             withVersions: scope.withVersions, withMetadata: isMinIO && scope.withVersions,
             prefix: scope.prefix, delimiter: scope.delimiter, versionMarker: cursor.versionMarker,
@@ -51,7 +55,7 @@ struct OrderedListing {
     /// skips to keys in parent directories. A new cached listing has no limit, but costs a scan.
     ///
     /// - Returns: A request to send instead, if `document` may be affected.
-    func replacement(for document: ListingDocument) -> ListingQuery? {
+    package func replacement(for document: ListingDocument) -> ListingQuery? {
         var query = query
         guard usesTags, query.token == nil else { return nil }
         let tag = Self.tag(of: query.marker)
@@ -73,7 +77,7 @@ struct OrderedListing {
         return query
     }
 
-    func page(of document: ListingDocument) throws(SourceError) -> SourcePage {
+    package func page(of document: ListingDocument) throws(SourceError) -> SourcePage {
         let listed = try ordered(document.entries)
         let hasMore = document.isTruncated && !scope.ends(before: listed.last?.name ?? [])
         let fresh = try unseen(of: listed)

@@ -19,7 +19,7 @@ package struct HostDiskSpace: Sendable {
         package var isBelowReserve: Bool { freeBytes < reservedBytes }
 
         /// For operators.
-        var problem: String {
+        package var problem: String {
             "the disk has \(ByteSize.format(freeBytes)) left, of which the catalogue needs "
                 + "\(ByteSize.format(reservedBytes)): enlarge it, or delete objects. While most "
                 + "coordinators are low on space, writes succeed only in space freed by deletions"
@@ -49,19 +49,23 @@ package struct HostDiskSpace: Sendable {
     }
 
     /// Throws if a snapshot of `bytes` would leave the log too little space. Blocks.
-    func check(forSnapshotOf bytes: Int) throws(NoSpaceForSnapshot) {
+    package func check(forSnapshotOf bytes: Int) throws(NoSpaceForSnapshot) {
         guard let free = freeBytes(), free - bytes < logBytes else { return }
         throw NoSpaceForSnapshot(bytes: bytes, freeBytes: free, logBytes: logBytes)
     }
 }
 
 /// A snapshot would use space that the log needs. The sender retries later.
-struct NoSpaceForSnapshot: Error, Equatable, CustomStringConvertible {
-    let bytes: Int
+package struct NoSpaceForSnapshot: Error, Equatable, CustomStringConvertible {
+    package let bytes: Int
     let freeBytes: Int
     let logBytes: Int
 
-    var description: String {
+    package init(bytes: Int, freeBytes: Int, logBytes: Int) {
+        (self.bytes, self.freeBytes, self.logBytes) = (bytes, freeBytes, logBytes)
+    }
+
+    package var description: String {
         "the snapshot temporarily needs \(ByteSize.format(bytes)), and the disk has "
             + "\(ByteSize.format(freeBytes)) left, of which the log needs "
             + "\(ByteSize.format(logBytes)): free up space, or give this coordinator a larger disk"

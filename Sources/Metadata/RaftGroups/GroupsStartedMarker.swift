@@ -6,22 +6,22 @@ import Foundation
 /// second time in old terms, and lack entries that it has acknowledged.
 ///
 /// Only the file's existence matters. Its text is for operators.
-struct GroupsStartedMarker {
+package struct GroupsStartedMarker {
     private let path: String
 
-    init(directory: String) { path = directory + "/groups-have-begun" }
+    package init(directory: String) { path = directory + "/groups-have-begun" }
 
     var exists: Bool { FileManager.default.fileExists(atPath: path) }
 
     /// Must be removed only together with the node's identity.
-    func remove() throws {
+    package func remove() throws {
         try FileManager.default.removeItem(atPath: path)
         try DurableFile.syncDirectory(URL(filePath: path).deletingLastPathComponent().path)
     }
 
     /// Call this once the log of every group is durable, and before any group votes or accepts
     /// entries. A data directory from a release without the marker gets it at the next start.
-    func write() throws(DurableFileError) {
+    package func write() throws(DurableFileError) {
         guard !exists else { return }
         let text = """
             This coordinator takes part in its cluster. Where raft-log/ or catalogue/ is lost, it \

@@ -48,7 +48,7 @@ package enum RaftHostLimits {
     /// Free space, in segments, that a majority of coordinators must have for clients to add
     /// objects. This reserve is for deletions, and covers the Raft log and SQLite's write-ahead
     /// log.
-    static let segmentsForDeletions = 16
+    package static let segmentsForDeletions = 16
     /// The free pages, in bytes, that a range's file needs for clients to add objects to it while
     /// the disks are low on space.
     static let reusableBytesMin = 16 << 20

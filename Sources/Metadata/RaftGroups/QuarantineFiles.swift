@@ -4,14 +4,14 @@ import Foundation
 /// The files in `comparison/` for a *quarantined* replica, which must not be used until it is
 /// rebuilt: a marker that keeps the quarantine across restarts, and the discarded store file. All
 /// calls block.
-struct QuarantineFiles: Sendable {
+package struct QuarantineFiles: Sendable {
     let directory: String
     let range: RangeID
     let me: NodeID
 
-    static func folder(in directory: String) -> String { directory + "/comparison" }
+    package static func folder(in directory: String) -> String { directory + "/comparison" }
 
-    static func createFolder(in directory: String) throws {
+    package static func createFolder(in directory: String) throws {
         guard !FileManager.default.fileExists(atPath: folder(in: directory)) else { return }
         try FileManager.default.createDirectory(
             atPath: folder(in: directory), withIntermediateDirectories: false)

@@ -6,8 +6,8 @@ import S3
 ///
 /// There, `a/b` comes before `a.b`, and recursive listings skip keys between pages. The walk reads
 /// one directory at a time, and holds one response for each level.
-struct DirectoryWalk {
-    typealias Fetch = (ListingQuery) async throws(SourceError) -> ListingDocument
+package struct DirectoryWalk {
+    package typealias Fetch = (ListingQuery) async throws(SourceError) -> ListingDocument
 
     /// The versions of `a` are in the directory `a.versions`.
     private static let versionsSuffix = Array(".versions".utf8)
@@ -28,15 +28,16 @@ struct DirectoryWalk {
     private var result = SourcePage()
     private var requests = 0
 
-    init(_ scope: ListingScope, after position: [UInt8], isVersioned: Bool, fetch: @escaping Fetch)
-    {
+    package init(
+        _ scope: ListingScope, after position: [UInt8], isVersioned: Bool, fetch: @escaping Fetch
+    ) {
         self.scope = scope
         self.position = position.precedes(scope.prefix) ? [] : position
         self.isVersioned = isVersioned
         self.fetch = fetch
     }
 
-    mutating func page() async throws(SourceError) -> SourcePage {
+    package mutating func page() async throws(SourceError) -> SourcePage {
         let root = scope.prefix.lastIndex(of: .slash).map { Array(scope.prefix[...$0]) } ?? []
         if try await !walk(root) {
             result.continuation = try ListingCursor(position: position).encoded()

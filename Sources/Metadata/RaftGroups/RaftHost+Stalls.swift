@@ -3,7 +3,7 @@ import NIOCore
 
 extension Consensus {
     /// The deadline for a commit that begins now: `timeout`, plus an allowance for slow log syncs.
-    func commitDeadline(_ timeout: TimeAmount) -> NIODeadline {
+    package func commitDeadline(_ timeout: TimeAmount) -> NIODeadline {
         let extra: UInt64 = (self as? any RunningConsensus)?.syncTime.allowanceMilliseconds ?? 0
         return now + timeout + .milliseconds(Int64(extra))
     }

@@ -60,11 +60,6 @@ package enum SourceError: Error, Equatable, Sendable {
     /// The credentials or the certificate are not accepted, the bucket is gone, or the source is
     /// this cluster. It says nothing about any object.
     case refused(String, isMissingBucket: Bool = false)
-
-    /// The source confirms that it has no such bucket.
-    package static func missingBucket(_ name: String) -> SourceError {
-        .refused(SourceBucket.absence(of: name), isMissingBucket: true)
-    }
 }
 
 package struct SourceListRequest: Equatable, Sendable {

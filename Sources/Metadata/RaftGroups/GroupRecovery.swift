@@ -61,9 +61,9 @@ package enum RaftHostError: Error, Equatable, Sendable, CustomStringConvertible 
 ///
 /// The store's *note* is the term and membership at its applied index. The log's *mark* is the
 /// position and membership just before its first entry.
-struct GroupRecovery {
+package struct GroupRecovery {
     let store: any CatalogueStore
-    let recovery: RaftRecovery
+    package let recovery: RaftRecovery
     let note: StoreNote
     let applied: LogPosition
 
@@ -71,7 +71,7 @@ struct GroupRecovery {
     ///
     /// - Parameter first: The group's initial membership if this node is one of those that formed
     ///   the cluster, otherwise ``Membership/none``.
-    init(
+    package init(
         range: RangeID, first: Membership, store: any CatalogueStore, log: RaftLog
     ) throws(RaftHostError) {
         self.store = store

@@ -24,7 +24,7 @@ package final class RaftHost: Sendable {
             /// Opens the state machine; may block.
             package var open: @Sendable () throws -> any CatalogueStore
             /// Reopens a store whose file is damaged; `nil` if the store has no file.
-            var reopen: (@Sendable (StoreOpening) throws -> SQLiteStore)?
+            package var reopen: (@Sendable (StoreOpening) throws -> SQLiteStore)?
 
             package init(
                 range: RangeID, firstMembership: Membership?,
@@ -66,13 +66,13 @@ package final class RaftHost: Sendable {
         package var segmentBytes = RaftLogLimits.segmentBytes
         /// Whether the free space reserved for the log is so small that writes could use it up
         /// between two rounds of maintenance. The loop then measures it more often.
-        var hasSmallReserve = false
+        package var hasSmallReserve = false
         /// Whether the timer runs less often while no group has another member.
-        var slowsDownAlone = false
+        package var slowsDownAlone = false
         /// The free bytes on the disk of `directory`; `nil` if unknown. May block.
         package var freeBytes: @Sendable () -> Int?
         /// The size of that disk; 0 if unknown. May block.
-        var diskBytes: @Sendable () -> Int = { 0 }
+        package var diskBytes: @Sendable () -> Int = { 0 }
 
         package init(me: NodeID, directory: String, groups: [Group], seed: UInt64) {
             self.me = me
@@ -106,7 +106,7 @@ package final class RaftHost: Sendable {
     let isSendingReplacement = Atomic(false)
     let me: NodeID
     let directory: String
-    let diskBytes: @Sendable () -> Int
+    package let diskBytes: @Sendable () -> Int
     package let eventLoop: any EventLoop
     /// The file in which ``recordCommitted()`` saves the groups' applied positions, so that a
     /// restart knows which entries were committed.

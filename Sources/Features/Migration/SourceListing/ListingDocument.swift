@@ -6,57 +6,63 @@ import S3
 import struct Foundation.Data
 
 /// One ListObjectVersions or ListObjectsV2 request.
-struct ListingQuery: Equatable {
-    var withVersions: Bool
-    var withOwner = false
+package struct ListingQuery: Equatable {
+    package var withVersions: Bool
+    package var withOwner: Bool
     /// MinIO's extension.
-    var withMetadata = false
-    var prefix: [UInt8] = []
-    var delimiter: [UInt8] = []
-    var marker: [UInt8] = []
-    var versionMarker: String?
-    var token: String?
-    var limit: Int
+    package var withMetadata: Bool
+    package var prefix: [UInt8]
+    package var delimiter: [UInt8]
+    package var marker: [UInt8]
+    package var versionMarker: String?
+    package var token: String?
+    package var limit: Int
 
-    func request(bucket: String) -> SourceRequest {
-        var request = SourceRequest(bucket: bucket, idleLimit: SourceLimits.listing)
-        if withVersions { request.add("versions") } else { request.add("list-type", "2") }
-        request.add("encoding-type", "url")
-        request.add("max-keys", "\(limit)")
-        if withOwner { request.add("fetch-owner", "true") }
-        if withMetadata { request.add("metadata", "true") }
-        let markerName = withVersions ? "key-marker" : "start-after"
-        for item in [("prefix", prefix), ("delimiter", delimiter), (markerName, marker)]
-        where !item.1.isEmpty {
-            request.query.append(item)
-        }
-        if let versionMarker { request.add("version-id-marker", versionMarker) }
-        if let token { request.add("continuation-token", token) }
-        return request
+    package init(
+        withVersions: Bool, withOwner: Bool = false, withMetadata: Bool = false,
+        prefix: [UInt8] = [], delimiter: [UInt8] = [], marker: [UInt8] = [],
+        versionMarker: String? = nil, token: String? = nil, limit: Int
+    ) {
+        (self.withVersions, self.withOwner) = (withVersions, withOwner)
+        (self.withMetadata, self.prefix, self.delimiter) = (withMetadata, prefix, delimiter)
+        (self.marker, self.versionMarker) = (marker, versionMarker)
+        (self.token, self.limit) = (token, limit)
     }
 }
 
-struct ListingEntry: Equatable {
-    let name: [UInt8]
+package struct ListingEntry: Equatable {
+    package let name: [UInt8]
     /// `nil`: a common prefix.
-    var version: ProtoListedVersion?
+    package var version: ProtoListedVersion?
     /// Cloud Storage: when it ceased to be current.
-    var deleted: WallTime?
+    package var deleted: WallTime?
+
+    package init(name: [UInt8], version: ProtoListedVersion? = nil, deleted: WallTime? = nil) {
+        (self.name, self.version, self.deleted) = (name, version, deleted)
+    }
 }
 
 /// The response to a ``ListingQuery``.
-struct ListingDocument {
-    var hasVersions: Bool
+package struct ListingDocument {
+    package var hasVersions: Bool
     /// In the order of the document.
-    var entries: [ListingEntry] = []
-    var isTruncated = false
-    var nextMarker: [UInt8]?
-    var nextVersionMarker: String?
+    package var entries: [ListingEntry]
+    package var isTruncated: Bool
+    package var nextMarker: [UInt8]?
+    package var nextVersionMarker: String?
     var nextToken: String?
+
+    package init(
+        hasVersions: Bool, entries: [ListingEntry] = [], isTruncated: Bool = false,
+        nextMarker: [UInt8]? = nil
+    ) {
+        (self.hasVersions, self.entries) = (hasVersions, entries)
+        (self.isTruncated, self.nextMarker) = (isTruncated, nextMarker)
+    }
 }
 
 extension ListingDocument {
-    static func root(of body: [UInt8]) throws(SourceError) -> XMLElement {
+    package static func root(of body: [UInt8]) throws(SourceError) -> XMLElement {
         let bounds = XMLReader.Bounds(
             bytesMax: SourceLimits.listingBytes, elementsMax: SourceLimits.listingElements)
         guard let root = try? XMLReader.read(body, within: bounds) else { throw .notAListing }
@@ -64,7 +70,7 @@ extension ListingDocument {
     }
 
     /// An entry that cannot be read fails the page, since a missing one would count as deleted.
-    init(_ root: XMLElement) throws(SourceError) {
+    package init(_ root: XMLElement) throws(SourceError) {
         guard ["ListVersionsResult", "ListBucketResult"].contains(root.name) else {
             throw .notAListing
         }
@@ -133,21 +139,21 @@ extension ListingDocument {
 
 extension VersionID {
     /// Stores name the null version, or leave its id empty or out.
-    init?(listed text: String?) {
+    package init?(listed text: String?) {
         self.init(anyText: text.flatMap { $0.isEmpty ? nil : $0 } ?? "null")
     }
 }
 
 extension SourceError {
-    static let notAListing = SourceError.refused(
+    package static let notAListing = SourceError.refused(
         "the source's response is not an S3 listing: check that the URL is its S3 API, and not "
             + "a console, a website or one bucket's host")
-    static let historyChanged = SourceError.unavailable(
+    package static let historyChanged = SourceError.unavailable(
         "the versions of a key changed at the source while they were listed")
-    static let listingStuck = SourceError.refused(
+    package static let listingStuck = SourceError.refused(
         "the source's listing does not advance from one page to the next")
 
-    static func malformedListing(_ element: String) -> SourceError {
+    package static func malformedListing(_ element: String) -> SourceError {
         .refused("the source's listing lacks a valid \(element)")
     }
 }

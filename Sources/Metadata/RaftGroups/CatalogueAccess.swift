@@ -11,8 +11,10 @@ import Wire
 /// work directly to the groups that it leads. Storage nodes are in no list, because they have
 /// separate RPCs: for heartbeats, for following the system range (the *watch*), and for finding
 /// their unreferenced chunks (the *sweep*).
-enum CatalogueAccess {
-    static func check(_ request: ProtoProposeRequest, from role: NodeRole) throws(WireFailure) {
+package enum CatalogueAccess {
+    package static func check(_ request: ProtoProposeRequest, from role: NodeRole)
+        throws(WireFailure)
+    {
         let senders =
             request.range == RangeID.system.rawValue
             ? senders(of: try decode(ProtoSystemCommand.self, request.command).kind)
@@ -24,7 +26,7 @@ enum CatalogueAccess {
 
     /// - Returns: The decoded query of a data range; `nil` for the system range.
     @discardableResult
-    static func check(
+    package static func check(
         _ request: ProtoQueryRequest, from role: NodeRole
     ) throws(WireFailure) -> ProtoRangeQuery.OneOf_Kind? {
         let isSystem = request.range == RangeID.system.rawValue

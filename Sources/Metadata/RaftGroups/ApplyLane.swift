@@ -362,7 +362,7 @@ final class ApplyLane: Sendable {
 
 extension RaftEntry {
     /// The payload for the state machine; empty for Raft's no-op and membership entries.
-    var command: [UInt8] {
+    package var command: [UInt8] {
         if case .command(let bytes) = payload { bytes } else { [] }
     }
 }

@@ -160,7 +160,7 @@ extension RaftHost: RunningConsensus {
 }
 
 extension ProtoProposeReply {
-    init(_ outcome: ConsensusOutcome) {
+    package init(_ outcome: ConsensusOutcome) {
         self.init()
         (status, leader) = outcome.statusAndLeader
         if case .done(let bytes) = outcome { result = Data(bytes) }
@@ -168,7 +168,7 @@ extension ProtoProposeReply {
 }
 
 extension ProtoQueryReply {
-    init(_ outcome: ConsensusOutcome) {
+    package init(_ outcome: ConsensusOutcome) {
         self.init()
         (status, leader) = outcome.statusAndLeader
         if case .done(let bytes) = outcome { response = Data(bytes) }
@@ -177,7 +177,7 @@ extension ProtoQueryReply {
 
 extension ConsensusOutcome {
     /// The wire status, and the leader's id if the outcome names one.
-    var statusAndLeader: (ProtoCatalogueStatus, Data) {
+    package var statusAndLeader: (ProtoCatalogueStatus, Data) {
         switch self {
         case .done: (.done, Data())
         case .notLeader(let leader): (.notLeader, leader.map { Data($0.bytes) } ?? Data())

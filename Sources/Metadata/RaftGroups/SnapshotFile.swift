@@ -16,7 +16,7 @@ import Synchronization
 ///
 /// An incoming file has a trailer after its `size` bytes, from which an interrupted transfer
 /// resumes: the last synced offset (8 bytes) and the CRC-32C up to it (4 bytes), both big-endian.
-final class SnapshotFile: Sendable {
+package final class SnapshotFile: Sendable {
     private struct State {
         var offset = 0
         var sum = CRC32C()
@@ -25,7 +25,7 @@ final class SnapshotFile: Sendable {
     private static let trailerBytes: Int = 12
 
     let path: String
-    let size: Int
+    package let size: Int
     private let file: any LogFile
     private let state = Mutex(State())
 
@@ -36,7 +36,8 @@ final class SnapshotFile: Sendable {
     }
 
     /// Opens a complete snapshot for sending.
-    static func open(_ name: String, in directory: String) throws(DiskError) -> SnapshotFile {
+    package static func open(_ name: String, in directory: String) throws(DiskError) -> SnapshotFile
+    {
         let file = try FileDisk(directory: directory).open(name)
         return SnapshotFile(path: directory + "/" + name, size: try file.size(), file: file)
     }
@@ -75,7 +76,7 @@ final class SnapshotFile: Sendable {
     /// Only for reading: it does not update the running checksum.
     func seek(to offset: Int) { state.withLock { $0.offset = offset } }
 
-    static func remove(_ path: String) { unlink(path) }
+    package static func remove(_ path: String) { unlink(path) }
 
     /// CRC-32C of all bytes.
     func checksum() throws(DiskError) -> UInt32 {
@@ -90,7 +91,7 @@ final class SnapshotFile: Sendable {
     }
 
     /// The next bytes; `nil` at the end.
-    func next() throws(DiskError) -> ByteBuffer? {
+    package func next() throws(DiskError) -> ByteBuffer? {
         let start = state.withLock { $0.offset }
         guard start < size else { return nil }
         let end = min(start + RaftHostLimits.snapshotPieceBytes, size)

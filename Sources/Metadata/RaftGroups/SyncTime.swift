@@ -37,12 +37,12 @@ package struct SyncTime: Sendable {
 
     /// Added to timeouts that include syncs. Only completed syncs count, so a disk that hangs does
     /// not postpone its own detection.
-    var allowanceMilliseconds: UInt64 {
+    package var allowanceMilliseconds: UInt64 {
         min(latest * Self.syncsPerCommit, Self.allowanceMillisecondsMax)
     }
 
     /// A message for `cluster.status`; `nil` unless the current sync or a recent one is slow.
-    func statusMessage(now: UInt64) -> String? {
+    package func statusMessage(now: UInt64) -> String? {
         let recent: UInt64 = now < completedAt + SlowLog.statusMessageMilliseconds ? latest : 0
         let time: UInt64 = max(recent, now - min(waitingSince ?? now, now))
         guard time >= Self.slowMilliseconds else { return nil }

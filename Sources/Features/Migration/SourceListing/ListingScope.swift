@@ -6,7 +6,7 @@ import S3
 package struct ListingScope: Sendable {
     package var withVersions: Bool
     package let prefix: [UInt8]
-    let delimiter: [UInt8]
+    package let delimiter: [UInt8]
     package let limit: Int
 
     package init(_ request: SourceListRequest) {
@@ -30,15 +30,15 @@ package struct ListingScope: Sendable {
 }
 
 /// The content of a `SourcePage.continuation`.
-struct ListingCursor: Codable, Equatable {
+package struct ListingCursor: Codable, Equatable {
     /// Everything up to here has been returned.
-    var position: [UInt8]
+    package var position: [UInt8]
     /// If more versions of the key at `position` may follow: the last one returned.
-    var version: Data?
+    package var version: Data?
     /// Where the next request starts, if not at `position`.
-    var marker: [UInt8]?
-    var versionMarker: String?
-    var token: String?
+    package var marker: [UInt8]?
+    package var versionMarker: String?
+    package var token: String?
 
     func encoded() throws(SourceError) -> [UInt8] {
         guard let data = try? JSONEncoder().encode(self) else {
@@ -49,7 +49,7 @@ struct ListingCursor: Codable, Equatable {
 }
 
 extension ListingCursor {
-    init(_ start: SourceListRequest.Start, in scope: ListingScope) throws(SourceError) {
+    package init(_ start: SourceListRequest.Start, in scope: ListingScope) throws(SourceError) {
         switch start {
         case .after(let name): self.init(position: scope.position(after: name))
         case .continuing(let bytes):

@@ -2,7 +2,7 @@ import Core
 import S3
 
 /// Reduces the metadata, lock and tags that MinIO lists with `metadata=true` to a fingerprint.
-enum MinIOMetadata {
+package enum MinIOMetadata {
     private static let opening = Array("<UserMetadata>".utf8)
     private static let closing = Array("</UserMetadata>".utf8)
     /// MinIO lists it in place of a byte that is not UTF-8.
@@ -10,7 +10,7 @@ enum MinIOMetadata {
 
     /// Replaces the content of each `UserMetadata` by a hash. MinIO writes it in random order, and
     /// with header names as element names, which need not be valid XML.
-    static func digested(_ body: [UInt8]) -> [UInt8] {
+    package static func digested(_ body: [UInt8]) -> [UInt8] {
         var output: [UInt8] = []
         output.reserveCapacity(body.count)
         var rest = body[...]

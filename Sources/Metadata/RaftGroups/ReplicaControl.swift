@@ -69,11 +69,12 @@ package struct ReplicaHealth: Hashable, Sendable {
     /// A read has failed for another reason since the last comparison.
     package var hadReadError = false
 
+    package static let healthy = ReplicaHealth()
     static let quarantined = ReplicaHealth(isSuspended: true, isQuarantined: true)
 
     /// Whether the replica may be copied, and may confirm that a chunk is unreferenced before that
     /// chunk is deleted.
-    var isTrusted: Bool { !isSuspended && damage == nil }
+    package var isTrusted: Bool { !isSuspended && damage == nil }
 
     /// - Parameter suspends: Whether the replica is suspended if `error` shows damage.
     mutating func record(_ error: CatalogueError, suspends: Bool) {
@@ -84,10 +85,10 @@ package struct ReplicaHealth: Hashable, Sendable {
 }
 
 /// Why a replica was not rebuilt this time.
-enum ReplacementError: Error, Equatable, CustomStringConvertible {
+package enum ReplacementError: Error, Equatable, CustomStringConvertible {
     case inDoubt, behind, busy, notDelivered, notQuarantined
 
-    var description: String {
+    package var description: String {
         switch self {
         case .inDoubt: "the source replica is itself in doubt"
         case .behind: "the source replica is behind"

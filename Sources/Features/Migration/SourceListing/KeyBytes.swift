@@ -29,7 +29,7 @@ extension [UInt8] {
 
     /// Whether a store or proxy may serve another object, a directory or an internal file for this
     /// key. That would bypass policies on prefixes.
-    var mayBeAlias: Bool {
+    package var mayBeAlias: Bool {
         hasEmptySegment || last == .slash || contains(.backslash) || contains(0)
             || dotSegment != nil
             || ["__XLDIR__", ".versions/", ".uploads/"].contains { firstRange(of: $0.utf8) != nil }

@@ -1,0 +1,2 @@
+// Nearly every declaration here takes an `ObjectSource` or throws a `SourceError`.
+@_exported import SourceListing

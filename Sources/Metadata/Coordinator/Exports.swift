@@ -1,0 +1,2 @@
+// Nearly every job and service here takes a `Consensus`.
+@_exported import RaftGroups
