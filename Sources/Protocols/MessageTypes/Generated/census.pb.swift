@@ -771,7 +771,7 @@ nonisolated extension ProtoDamage: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0DAMAGE_NONE\0\u{1}DAMAGE_NO_COPY\0\u{1}DAMAGE_UNAVAILABLE\0\u{1}DAMAGE_TOMBSTONE\0\u{1}DAMAGE_CORRUPT\0\u{1}DAMAGE_UNDECRYPTABLE\0\u{1}DAMAGE_BAD_COPY\0")
 }
 
-nonisolated extension ProtoBodyAddress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBodyAddress: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BodyAddress"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}upload\0\u{1}part\0\u{1}version\0\u{1}removed\0")
 
@@ -814,7 +814,7 @@ nonisolated extension ProtoBodyAddress: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBodyAddress, rhs: ProtoBodyAddress) -> Bool {
+  package static func areEqual(lhs: ProtoBodyAddress, rhs: ProtoBodyAddress) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.key != rhs.key {return false}
     if lhs.upload != rhs.upload {return false}
@@ -826,7 +826,7 @@ nonisolated extension ProtoBodyAddress: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoWalkCursor: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWalkCursor: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WalkCursor"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_past_uploads\0\u{1}address\0\u{1}chunk\0\u{3}version_order\0\u{3}is_past_objects\0")
 
@@ -869,7 +869,7 @@ nonisolated extension ProtoWalkCursor: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWalkCursor, rhs: ProtoWalkCursor) -> Bool {
+  package static func areEqual(lhs: ProtoWalkCursor, rhs: ProtoWalkCursor) -> Bool {
     if lhs.isPastUploads != rhs.isPastUploads {return false}
     if lhs._address != rhs._address {return false}
     if lhs.chunk != rhs.chunk {return false}
@@ -880,7 +880,7 @@ nonisolated extension ProtoWalkCursor: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoWalkObjects: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWalkObjects: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WalkObjects"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}from\0\u{1}limit\0\u{3}bytes_max\0\u{3}with_bodies\0\u{3}skips_inline\0\u{1}scope\0\u{3}with_removed\0")
 
@@ -971,7 +971,7 @@ nonisolated extension ProtoWalkObjects: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWalkObjects, rhs: ProtoWalkObjects) -> Bool {
+  package static func areEqual(lhs: ProtoWalkObjects, rhs: ProtoWalkObjects) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -992,7 +992,7 @@ nonisolated extension ProtoWalkObjects: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoWalkScope: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWalkScope: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WalkScope"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{3}with_tags\0\u{3}skips_uploads\0\u{3}skips_versions\0\u{3}latest_only\0")
 
@@ -1035,7 +1035,7 @@ nonisolated extension ProtoWalkScope: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWalkScope, rhs: ProtoWalkScope) -> Bool {
+  package static func areEqual(lhs: ProtoWalkScope, rhs: ProtoWalkScope) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.prefix != rhs.prefix {return false}
     if lhs.withTags != rhs.withTags {return false}
@@ -1047,7 +1047,7 @@ nonisolated extension ProtoWalkScope: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoWalkUpload: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWalkUpload: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WalkUpload"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}upload\0\u{3}initiated_ms\0")
 
@@ -1078,7 +1078,7 @@ nonisolated extension ProtoWalkUpload: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWalkUpload, rhs: ProtoWalkUpload) -> Bool {
+  package static func areEqual(lhs: ProtoWalkUpload, rhs: ProtoWalkUpload) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.upload != rhs.upload {return false}
     if lhs.initiatedMs != rhs.initiatedMs {return false}
@@ -1087,7 +1087,7 @@ nonisolated extension ProtoWalkUpload: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoWalkVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWalkVersion: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WalkVersion"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{3}is_latest\0\u{3}is_delete_marker\0\u{3}is_only_version\0\u{3}noncurrent_since_ms\0\u{3}newer_noncurrent\0\u{1}head\0\u{1}tags\0")
 
@@ -1146,7 +1146,7 @@ nonisolated extension ProtoWalkVersion: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWalkVersion, rhs: ProtoWalkVersion) -> Bool {
+  package static func areEqual(lhs: ProtoWalkVersion, rhs: ProtoWalkVersion) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.version != rhs.version {return false}
     if lhs.isLatest != rhs.isLatest {return false}
@@ -1161,7 +1161,7 @@ nonisolated extension ProtoWalkVersion: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoWalkEntry: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWalkEntry: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WalkEntry"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}address\0\u{1}size\0\u{3}modified_ms\0\u{3}first_chunk\0\u{1}chunks\0\u{1}body\0\u{1}damage\0")
 
@@ -1252,7 +1252,7 @@ nonisolated extension ProtoWalkEntry: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWalkEntry, rhs: ProtoWalkEntry) -> Bool {
+  package static func areEqual(lhs: ProtoWalkEntry, rhs: ProtoWalkEntry) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1273,7 +1273,7 @@ nonisolated extension ProtoWalkEntry: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoWalkPage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWalkPage: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WalkPage"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}entries\0\u{1}next\0\u{3}object_count\0\u{1}uploads\0\u{1}versions\0")
 
@@ -1316,7 +1316,7 @@ nonisolated extension ProtoWalkPage: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWalkPage, rhs: ProtoWalkPage) -> Bool {
+  package static func areEqual(lhs: ProtoWalkPage, rhs: ProtoWalkPage) -> Bool {
     if lhs.entries != rhs.entries {return false}
     if lhs._next != rhs._next {return false}
     if lhs.objectCount != rhs.objectCount {return false}
@@ -1327,7 +1327,7 @@ nonisolated extension ProtoWalkPage: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoDamagedObject: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDamagedObject: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DamagedObject"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}address\0\u{1}witness\0\u{1}damage\0\u{3}found_ms\0")
 
@@ -1366,7 +1366,7 @@ nonisolated extension ProtoDamagedObject: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDamagedObject, rhs: ProtoDamagedObject) -> Bool {
+  package static func areEqual(lhs: ProtoDamagedObject, rhs: ProtoDamagedObject) -> Bool {
     if lhs._address != rhs._address {return false}
     if lhs.witness != rhs.witness {return false}
     if lhs.damage != rhs.damage {return false}
@@ -1376,7 +1376,7 @@ nonisolated extension ProtoDamagedObject: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoFinding: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoFinding: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Finding"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}address\0\u{1}witness\0\u{1}lacking\0\u{1}damage\0\u{1}clears\0")
 
@@ -1419,7 +1419,7 @@ nonisolated extension ProtoFinding: SwiftProtobuf.Message, SwiftProtobuf._Messag
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFinding, rhs: ProtoFinding) -> Bool {
+  package static func areEqual(lhs: ProtoFinding, rhs: ProtoFinding) -> Bool {
     if lhs._address != rhs._address {return false}
     if lhs.witness != rhs.witness {return false}
     if lhs.lacking != rhs.lacking {return false}
@@ -1430,7 +1430,7 @@ nonisolated extension ProtoFinding: SwiftProtobuf.Message, SwiftProtobuf._Messag
   }
 }
 
-nonisolated extension ProtoRecordFindings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRecordFindings: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RecordFindings"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}findings\0")
 
@@ -1453,14 +1453,14 @@ nonisolated extension ProtoRecordFindings: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRecordFindings, rhs: ProtoRecordFindings) -> Bool {
+  package static func areEqual(lhs: ProtoRecordFindings, rhs: ProtoRecordFindings) -> Bool {
     if lhs.findings != rhs.findings {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoFindingsResult: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoFindingsResult: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FindingsResult"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}outdated\0\u{1}unqueued\0\u{1}unrecorded\0")
 
@@ -1491,7 +1491,7 @@ nonisolated extension ProtoFindingsResult: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFindingsResult, rhs: ProtoFindingsResult) -> Bool {
+  package static func areEqual(lhs: ProtoFindingsResult, rhs: ProtoFindingsResult) -> Bool {
     if lhs.outdated != rhs.outdated {return false}
     if lhs.unqueued != rhs.unqueued {return false}
     if lhs.unrecorded != rhs.unrecorded {return false}
@@ -1500,7 +1500,7 @@ nonisolated extension ProtoFindingsResult: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoNodeFindings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoNodeFindings: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NodeFindings"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}missing\0\u{1}unknown\0")
 
@@ -1531,7 +1531,7 @@ nonisolated extension ProtoNodeFindings: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoNodeFindings, rhs: ProtoNodeFindings) -> Bool {
+  package static func areEqual(lhs: ProtoNodeFindings, rhs: ProtoNodeFindings) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs.missing != rhs.missing {return false}
     if lhs.unknown != rhs.unknown {return false}
@@ -1540,7 +1540,7 @@ nonisolated extension ProtoNodeFindings: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoCensusRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCensusRecord: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CensusRecord"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}request\0\u{3}finished_ms\0\u{3}duration_ms\0\u{1}objects\0\u{1}chunks\0\u{1}present\0\u{3}in_flight\0\u{1}nodes\0\u{1}unqueued\0\u{1}unrecorded\0\u{1}cleared\0\u{1}unverified\0")
 
@@ -1607,7 +1607,7 @@ nonisolated extension ProtoCensusRecord: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCensusRecord, rhs: ProtoCensusRecord) -> Bool {
+  package static func areEqual(lhs: ProtoCensusRecord, rhs: ProtoCensusRecord) -> Bool {
     if lhs.request != rhs.request {return false}
     if lhs.finishedMs != rhs.finishedMs {return false}
     if lhs.durationMs != rhs.durationMs {return false}
@@ -1625,7 +1625,7 @@ nonisolated extension ProtoCensusRecord: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoGetCensus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetCensus: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetCensus"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -1638,13 +1638,13 @@ nonisolated extension ProtoGetCensus: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetCensus, rhs: ProtoGetCensus) -> Bool {
+  package static func areEqual(lhs: ProtoGetCensus, rhs: ProtoGetCensus) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoCensusStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCensusStatus: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CensusStatus"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}last\0\u{1}damaged\0\u{1}unreadable\0\u{3}repairs_left\0\u{3}repairs_queued\0\u{1}objects\0\u{3}oldest_repair\0\u{3}newest_row\0\u{1}running\0\u{1}checkpoint\0")
 
@@ -1753,7 +1753,7 @@ nonisolated extension ProtoCensusStatus: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCensusStatus, rhs: ProtoCensusStatus) -> Bool {
+  package static func areEqual(lhs: ProtoCensusStatus, rhs: ProtoCensusStatus) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1777,7 +1777,7 @@ nonisolated extension ProtoCensusStatus: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoCensusProgress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCensusProgress: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CensusProgress"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}request\0\u{1}objects\0")
 
@@ -1804,7 +1804,7 @@ nonisolated extension ProtoCensusProgress: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCensusProgress, rhs: ProtoCensusProgress) -> Bool {
+  package static func areEqual(lhs: ProtoCensusProgress, rhs: ProtoCensusProgress) -> Bool {
     if lhs.request != rhs.request {return false}
     if lhs.objects != rhs.objects {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1812,7 +1812,7 @@ nonisolated extension ProtoCensusProgress: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoCensusCheckpoint: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCensusCheckpoint: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CensusCheckpoint"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}totals\0\u{1}next\0")
 
@@ -1873,7 +1873,7 @@ nonisolated extension ProtoCensusCheckpoint: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCensusCheckpoint, rhs: ProtoCensusCheckpoint) -> Bool {
+  package static func areEqual(lhs: ProtoCensusCheckpoint, rhs: ProtoCensusCheckpoint) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1889,7 +1889,7 @@ nonisolated extension ProtoCensusCheckpoint: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoFindQueued: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoFindQueued: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FindQueued"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunks\0")
 
@@ -1912,14 +1912,14 @@ nonisolated extension ProtoFindQueued: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFindQueued, rhs: ProtoFindQueued) -> Bool {
+  package static func areEqual(lhs: ProtoFindQueued, rhs: ProtoFindQueued) -> Bool {
     if lhs.chunks != rhs.chunks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoQueuedChunks: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoQueuedChunks: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".QueuedChunks"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunks\0")
 
@@ -1942,14 +1942,14 @@ nonisolated extension ProtoQueuedChunks: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoQueuedChunks, rhs: ProtoQueuedChunks) -> Bool {
+  package static func areEqual(lhs: ProtoQueuedChunks, rhs: ProtoQueuedChunks) -> Bool {
     if lhs.chunks != rhs.chunks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoListDamaged: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListDamaged: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListDamaged"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}after\0\u{1}limit\0")
 
@@ -1980,7 +1980,7 @@ nonisolated extension ProtoListDamaged: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListDamaged, rhs: ProtoListDamaged) -> Bool {
+  package static func areEqual(lhs: ProtoListDamaged, rhs: ProtoListDamaged) -> Bool {
     if lhs._after != rhs._after {return false}
     if lhs.limit != rhs.limit {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1988,7 +1988,7 @@ nonisolated extension ProtoListDamaged: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoDamagedList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDamagedList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DamagedList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}objects\0\u{1}next\0")
 
@@ -2019,7 +2019,7 @@ nonisolated extension ProtoDamagedList: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDamagedList, rhs: ProtoDamagedList) -> Bool {
+  package static func areEqual(lhs: ProtoDamagedList, rhs: ProtoDamagedList) -> Bool {
     if lhs.objects != rhs.objects {return false}
     if lhs._next != rhs._next {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}

@@ -1163,7 +1163,7 @@ nonisolated extension ProtoChangeKind: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CHANGE_KIND_UNKNOWN\0\u{1}CHANGE_KIND_PUT\0\u{1}CHANGE_KIND_POST\0\u{1}CHANGE_KIND_COPY\0\u{1}CHANGE_KIND_COMPLETE_UPLOAD\0\u{1}CHANGE_KIND_DELETE\0\u{1}CHANGE_KIND_DELETE_MARKER\0\u{1}CHANGE_KIND_PUT_TAGS\0\u{1}CHANGE_KIND_DELETE_TAGS\0\u{1}CHANGE_KIND_PUT_RETENTION\0\u{1}CHANGE_KIND_PUT_LEGAL_HOLD\0\u{1}CHANGE_KIND_PUT_ACL\0\u{1}CHANGE_KIND_EXPIRE\0\u{1}CHANGE_KIND_EXPIRE_MARKER\0")
 }
 
-nonisolated extension ProtoRequester: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRequester: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Requester"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cause\0\u{1}principal\0\u{1}address\0\u{3}request_id\0")
 
@@ -1198,7 +1198,7 @@ nonisolated extension ProtoRequester: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRequester, rhs: ProtoRequester) -> Bool {
+  package static func areEqual(lhs: ProtoRequester, rhs: ProtoRequester) -> Bool {
     if lhs.cause != rhs.cause {return false}
     if lhs.principal != rhs.principal {return false}
     if lhs.address != rhs.address {return false}
@@ -1208,7 +1208,7 @@ nonisolated extension ProtoRequester: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoChangeRule: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangeRule: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeRule"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}kinds\0\u{1}prefix\0\u{1}suffix\0\u{1}tags\0\u{3}includes_existing\0\u{3}includes_replica_edits\0")
 
@@ -1255,7 +1255,7 @@ nonisolated extension ProtoChangeRule: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangeRule, rhs: ProtoChangeRule) -> Bool {
+  package static func areEqual(lhs: ProtoChangeRule, rhs: ProtoChangeRule) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.kinds != rhs.kinds {return false}
     if lhs.prefix != rhs.prefix {return false}
@@ -1268,7 +1268,7 @@ nonisolated extension ProtoChangeRule: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoConsumerSpec: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConsumerSpec: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConsumerSpec"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}kind\0\u{1}target\0\u{1}destination\0\u{3}bucket_name\0\u{3}bucket_owner\0\u{1}rules\0\u{1}options\0\u{3}queue_bytes_max\0\u{4}\u{6}is_authorized\0")
 
@@ -1327,7 +1327,7 @@ nonisolated extension ProtoConsumerSpec: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConsumerSpec, rhs: ProtoConsumerSpec) -> Bool {
+  package static func areEqual(lhs: ProtoConsumerSpec, rhs: ProtoConsumerSpec) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.kind != rhs.kind {return false}
     if lhs.target != rhs.target {return false}
@@ -1343,7 +1343,7 @@ nonisolated extension ProtoConsumerSpec: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoSetConsumers: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetConsumers: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetConsumers"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}kind\0\u{1}document\0\u{1}consumers\0")
 
@@ -1378,7 +1378,7 @@ nonisolated extension ProtoSetConsumers: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetConsumers, rhs: ProtoSetConsumers) -> Bool {
+  package static func areEqual(lhs: ProtoSetConsumers, rhs: ProtoSetConsumers) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.kind != rhs.kind {return false}
     if lhs.document != rhs.document {return false}
@@ -1388,7 +1388,7 @@ nonisolated extension ProtoSetConsumers: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoPutWatch: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPutWatch: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PutWatch"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}spec\0\u{3}lifetime_ms\0")
 
@@ -1423,7 +1423,7 @@ nonisolated extension ProtoPutWatch: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPutWatch, rhs: ProtoPutWatch) -> Bool {
+  package static func areEqual(lhs: ProtoPutWatch, rhs: ProtoPutWatch) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs._spec != rhs._spec {return false}
     if lhs.lifetimeMs != rhs.lifetimeMs {return false}
@@ -1432,7 +1432,7 @@ nonisolated extension ProtoPutWatch: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoSetQueueLimit: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetQueueLimit: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetQueueLimit"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}target\0\u{1}bytes\0")
 
@@ -1459,7 +1459,7 @@ nonisolated extension ProtoSetQueueLimit: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetQueueLimit, rhs: ProtoSetQueueLimit) -> Bool {
+  package static func areEqual(lhs: ProtoSetQueueLimit, rhs: ProtoSetQueueLimit) -> Bool {
     if lhs.target != rhs.target {return false}
     if lhs.bytes != rhs.bytes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1467,7 +1467,7 @@ nonisolated extension ProtoSetQueueLimit: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoConsumerAddress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConsumerAddress: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConsumerAddress"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}id\0")
 
@@ -1494,7 +1494,7 @@ nonisolated extension ProtoConsumerAddress: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConsumerAddress, rhs: ProtoConsumerAddress) -> Bool {
+  package static func areEqual(lhs: ProtoConsumerAddress, rhs: ProtoConsumerAddress) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.id != rhs.id {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1502,7 +1502,7 @@ nonisolated extension ProtoConsumerAddress: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoEventMetadata: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoEventMetadata: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".EventMetadata"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}headers\0\u{3}user_metadata\0")
 
@@ -1529,7 +1529,7 @@ nonisolated extension ProtoEventMetadata: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoEventMetadata, rhs: ProtoEventMetadata) -> Bool {
+  package static func areEqual(lhs: ProtoEventMetadata, rhs: ProtoEventMetadata) -> Bool {
     if lhs.headers != rhs.headers {return false}
     if lhs.userMetadata != rhs.userMetadata {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1537,7 +1537,7 @@ nonisolated extension ProtoEventMetadata: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeRecord"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{1}nonce\0\u{1}kind\0\u{1}key\0\u{1}version\0\u{1}size\0\u{1}etag\0\u{3}time_ms\0\u{1}rule\0\u{1}requester\0\u{3}is_versioned\0\u{3}is_marker\0\u{3}is_from_peer\0\u{3}remote_version\0\u{3}is_scanned\0\u{3}is_resync\0\u{1}failure\0\u{3}first_sequence\0\u{3}is_unrequested\0\u{3}hold_lifted_ms\0\u{2}\u{a}clock\0\u{1}metadata\0")
 
@@ -1718,7 +1718,7 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangeRecord, rhs: ProtoChangeRecord) -> Bool {
+  package static func areEqual(lhs: ProtoChangeRecord, rhs: ProtoChangeRecord) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1754,7 +1754,7 @@ nonisolated extension ProtoChangeRecord: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoChangeAck: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangeAck: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeAck"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{1}nonce\0\u{1}failure\0\u{3}remote_version\0")
 
@@ -1789,7 +1789,7 @@ nonisolated extension ProtoChangeAck: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangeAck, rhs: ProtoChangeAck) -> Bool {
+  package static func areEqual(lhs: ProtoChangeAck, rhs: ProtoChangeAck) -> Bool {
     if lhs.sequence != rhs.sequence {return false}
     if lhs.nonce != rhs.nonce {return false}
     if lhs.failure != rhs.failure {return false}
@@ -1799,7 +1799,7 @@ nonisolated extension ProtoChangeAck: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoAckChanges: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoAckChanges: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AckChanges"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{1}acks\0")
 
@@ -1830,7 +1830,7 @@ nonisolated extension ProtoAckChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoAckChanges, rhs: ProtoAckChanges) -> Bool {
+  package static func areEqual(lhs: ProtoAckChanges, rhs: ProtoAckChanges) -> Bool {
     if lhs._consumer != rhs._consumer {return false}
     if lhs.acks != rhs.acks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1838,7 +1838,7 @@ nonisolated extension ProtoAckChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoControlConsumer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoControlConsumer: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ControlConsumer"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{1}action\0\u{1}binding\0")
 
@@ -1873,7 +1873,7 @@ nonisolated extension ProtoControlConsumer: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoControlConsumer, rhs: ProtoControlConsumer) -> Bool {
+  package static func areEqual(lhs: ProtoControlConsumer, rhs: ProtoControlConsumer) -> Bool {
     if lhs._consumer != rhs._consumer {return false}
     if lhs.action != rhs.action {return false}
     if lhs._binding != rhs._binding {return false}
@@ -1886,7 +1886,7 @@ nonisolated extension ProtoControlConsumer.Action: SwiftProtobuf._ProtoNameProvi
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ACTION_UNKNOWN\0\u{1}ACTION_SCAN\0\u{1}ACTION_RESYNC\0\u{1}ACTION_RETRY\0\u{1}ACTION_CLEAR\0\u{1}ACTION_DROP\0\u{1}ACTION_BIND\0\u{1}ACTION_RECHECK\0")
 }
 
-nonisolated extension ProtoDestinationBinding: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDestinationBinding: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DestinationBinding"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}generation\0\u{1}place\0\u{3}place_timeline\0\u{1}timeline\0\u{1}anchor\0")
 
@@ -1929,7 +1929,7 @@ nonisolated extension ProtoDestinationBinding: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDestinationBinding, rhs: ProtoDestinationBinding) -> Bool {
+  package static func areEqual(lhs: ProtoDestinationBinding, rhs: ProtoDestinationBinding) -> Bool {
     if lhs.generation != rhs.generation {return false}
     if lhs.place != rhs.place {return false}
     if lhs.placeTimeline != rhs.placeTimeline {return false}
@@ -1940,7 +1940,7 @@ nonisolated extension ProtoDestinationBinding: SwiftProtobuf.Message, SwiftProto
   }
 }
 
-nonisolated extension ProtoReplicationHistory: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReplicationHistory: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReplicationHistory"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}destinations\0")
 
@@ -1963,14 +1963,14 @@ nonisolated extension ProtoReplicationHistory: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReplicationHistory, rhs: ProtoReplicationHistory) -> Bool {
+  package static func areEqual(lhs: ProtoReplicationHistory, rhs: ProtoReplicationHistory) -> Bool {
     if lhs.destinations != rhs.destinations {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoReplicationHistory.Destination: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReplicationHistory.Destination: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = ProtoReplicationHistory.protoMessageName + ".Destination"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{1}rules\0\u{3}lost_deletions\0")
 
@@ -2001,7 +2001,7 @@ nonisolated extension ProtoReplicationHistory.Destination: SwiftProtobuf.Message
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReplicationHistory.Destination, rhs: ProtoReplicationHistory.Destination) -> Bool {
+  package static func areEqual(lhs: ProtoReplicationHistory.Destination, rhs: ProtoReplicationHistory.Destination) -> Bool {
     if lhs.consumer != rhs.consumer {return false}
     if lhs.rules != rhs.rules {return false}
     if lhs.lostDeletions != rhs.lostDeletions {return false}
@@ -2010,7 +2010,7 @@ nonisolated extension ProtoReplicationHistory.Destination: SwiftProtobuf.Message
   }
 }
 
-nonisolated extension ProtoDeletedVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeletedVersion: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeletedVersion"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{3}is_marker\0\u{1}destinations\0")
 
@@ -2057,7 +2057,7 @@ nonisolated extension ProtoDeletedVersion: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeletedVersion, rhs: ProtoDeletedVersion) -> Bool {
+  package static func areEqual(lhs: ProtoDeletedVersion, rhs: ProtoDeletedVersion) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.version != rhs.version {return false}
     if lhs.size != rhs.size {return false}
@@ -2070,7 +2070,7 @@ nonisolated extension ProtoDeletedVersion: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoDeletedVersion.Destination: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeletedVersion.Destination: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = ProtoDeletedVersion.protoMessageName + ".Destination"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{3}keeps_replica\0\u{3}is_owed\0\u{3}remote_version\0\u{3}hold_lifted_ms\0")
 
@@ -2109,7 +2109,7 @@ nonisolated extension ProtoDeletedVersion.Destination: SwiftProtobuf.Message, Sw
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeletedVersion.Destination, rhs: ProtoDeletedVersion.Destination) -> Bool {
+  package static func areEqual(lhs: ProtoDeletedVersion.Destination, rhs: ProtoDeletedVersion.Destination) -> Bool {
     if lhs.consumer != rhs.consumer {return false}
     if lhs.keepsReplica != rhs.keepsReplica {return false}
     if lhs.isOwed != rhs.isOwed {return false}
@@ -2120,7 +2120,7 @@ nonisolated extension ProtoDeletedVersion.Destination: SwiftProtobuf.Message, Sw
   }
 }
 
-nonisolated extension ProtoReplicationScan: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReplicationScan: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReplicationScan"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}next_sequence\0\u{3}is_resync\0\u{1}repeats\0\u{3}is_overflow\0\u{1}examined\0\u{3}started_ms\0\u{3}is_recheck\0\u{3}is_past_versions\0\u{3}last_deletion\0")
 
@@ -2179,7 +2179,7 @@ nonisolated extension ProtoReplicationScan: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReplicationScan, rhs: ProtoReplicationScan) -> Bool {
+  package static func areEqual(lhs: ProtoReplicationScan, rhs: ProtoReplicationScan) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.nextSequence != rhs.nextSequence {return false}
     if lhs.isResync != rhs.isResync {return false}
@@ -2195,7 +2195,7 @@ nonisolated extension ProtoReplicationScan: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoConsumerProgress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConsumerProgress: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConsumerProgress"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}delivered\0\u{1}failed\0\u{3}failed_unlisted\0\u{1}gap\0\u{1}dropped\0\u{3}dropped_ms\0\u{1}scan\0\u{3}is_closed\0\u{3}expires_ms\0\u{3}resynced_ms\0\u{1}binding\0\u{1}latest\0\u{3}has_skipped\0")
 
@@ -2322,7 +2322,7 @@ nonisolated extension ProtoConsumerProgress: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConsumerProgress, rhs: ProtoConsumerProgress) -> Bool {
+  package static func areEqual(lhs: ProtoConsumerProgress, rhs: ProtoConsumerProgress) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -2349,7 +2349,7 @@ nonisolated extension ProtoConsumerProgress: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoConsumer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConsumer: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Consumer"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}spec\0\u{1}progress\0\u{1}backlog\0\u{3}queue_bytes\0\u{3}object_bytes\0\u{3}oldest_ms\0\u{1}created\0\u{3}target_bytes\0\u{3}bucket_versions\0")
 
@@ -2458,7 +2458,7 @@ nonisolated extension ProtoConsumer: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConsumer, rhs: ProtoConsumer) -> Bool {
+  package static func areEqual(lhs: ProtoConsumer, rhs: ProtoConsumer) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -2482,7 +2482,7 @@ nonisolated extension ProtoConsumer: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoListConsumers: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListConsumers: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListConsumers"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}since\0\u{1}bucket\0\u{3}after_created\0\u{3}wait_ms\0")
 
@@ -2517,7 +2517,7 @@ nonisolated extension ProtoListConsumers: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListConsumers, rhs: ProtoListConsumers) -> Bool {
+  package static func areEqual(lhs: ProtoListConsumers, rhs: ProtoListConsumers) -> Bool {
     if lhs.since != rhs.since {return false}
     if lhs.bucket != rhs.bucket {return false}
     if lhs.afterCreated != rhs.afterCreated {return false}
@@ -2527,7 +2527,7 @@ nonisolated extension ProtoListConsumers: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoConsumerList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConsumerList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConsumerList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumers\0\u{3}is_truncated\0\u{1}revision\0\u{3}is_full\0")
 
@@ -2562,7 +2562,7 @@ nonisolated extension ProtoConsumerList: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConsumerList, rhs: ProtoConsumerList) -> Bool {
+  package static func areEqual(lhs: ProtoConsumerList, rhs: ProtoConsumerList) -> Bool {
     if lhs.consumers != rhs.consumers {return false}
     if lhs.isTruncated != rhs.isTruncated {return false}
     if lhs.revision != rhs.revision {return false}
@@ -2572,7 +2572,7 @@ nonisolated extension ProtoConsumerList: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoReadChanges: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReadChanges: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReadChanges"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{1}after\0\u{1}limit\0\u{3}reads_failed\0")
 
@@ -2611,7 +2611,7 @@ nonisolated extension ProtoReadChanges: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReadChanges, rhs: ProtoReadChanges) -> Bool {
+  package static func areEqual(lhs: ProtoReadChanges, rhs: ProtoReadChanges) -> Bool {
     if lhs._consumer != rhs._consumer {return false}
     if lhs.after != rhs.after {return false}
     if lhs.limit != rhs.limit {return false}
@@ -2621,7 +2621,7 @@ nonisolated extension ProtoReadChanges: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoChangePage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangePage: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangePage"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}records\0\u{3}is_truncated\0")
 
@@ -2648,7 +2648,7 @@ nonisolated extension ProtoChangePage: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangePage, rhs: ProtoChangePage) -> Bool {
+  package static func areEqual(lhs: ProtoChangePage, rhs: ProtoChangePage) -> Bool {
     if lhs.records != rhs.records {return false}
     if lhs.isTruncated != rhs.isTruncated {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -2656,7 +2656,7 @@ nonisolated extension ProtoChangePage: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoGetConsumerDocument: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetConsumerDocument: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetConsumerDocument"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}kind\0")
 
@@ -2683,7 +2683,7 @@ nonisolated extension ProtoGetConsumerDocument: SwiftProtobuf.Message, SwiftProt
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetConsumerDocument, rhs: ProtoGetConsumerDocument) -> Bool {
+  package static func areEqual(lhs: ProtoGetConsumerDocument, rhs: ProtoGetConsumerDocument) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -2691,7 +2691,7 @@ nonisolated extension ProtoGetConsumerDocument: SwiftProtobuf.Message, SwiftProt
   }
 }
 
-nonisolated extension ProtoGetReplicationItem: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetReplicationItem: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetReplicationItem"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{1}key\0\u{1}version\0")
 
@@ -2726,7 +2726,7 @@ nonisolated extension ProtoGetReplicationItem: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetReplicationItem, rhs: ProtoGetReplicationItem) -> Bool {
+  package static func areEqual(lhs: ProtoGetReplicationItem, rhs: ProtoGetReplicationItem) -> Bool {
     if lhs._consumer != rhs._consumer {return false}
     if lhs.key != rhs.key {return false}
     if lhs.version != rhs.version {return false}
@@ -2735,7 +2735,7 @@ nonisolated extension ProtoGetReplicationItem: SwiftProtobuf.Message, SwiftProto
   }
 }
 
-nonisolated extension ProtoReplicationItem: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReplicationItem: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReplicationItem"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}head\0\u{1}tags\0\u{1}body\0\u{3}is_marker\0\u{1}sequence\0\u{3}newer_stored\0")
 
@@ -2782,7 +2782,7 @@ nonisolated extension ProtoReplicationItem: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReplicationItem, rhs: ProtoReplicationItem) -> Bool {
+  package static func areEqual(lhs: ProtoReplicationItem, rhs: ProtoReplicationItem) -> Bool {
     if lhs._head != rhs._head {return false}
     if lhs._tags != rhs._tags {return false}
     if lhs._body != rhs._body {return false}

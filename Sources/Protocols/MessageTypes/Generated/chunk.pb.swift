@@ -588,7 +588,7 @@ nonisolated extension ProtoChunkPresence: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CHUNK_PRESENCE_ABSENT\0\u{1}CHUNK_PRESENCE_PRESENT\0\u{1}CHUNK_PRESENCE_TOMBSTONE\0")
 }
 
-nonisolated extension ProtoFragmentInfo: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoFragmentInfo: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FragmentInfo"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}slot\0\u{3}chunk_bytes\0")
 
@@ -615,7 +615,7 @@ nonisolated extension ProtoFragmentInfo: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFragmentInfo, rhs: ProtoFragmentInfo) -> Bool {
+  package static func areEqual(lhs: ProtoFragmentInfo, rhs: ProtoFragmentInfo) -> Bool {
     if lhs.slot != rhs.slot {return false}
     if lhs.chunkBytes != rhs.chunkBytes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -623,7 +623,7 @@ nonisolated extension ProtoFragmentInfo: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoWriteChunkRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWriteChunkRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WriteChunkRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunk\0\u{1}bytes\0\u{1}owner\0\u{1}epoch\0\u{3}is_checksummed\0\u{1}fragment\0")
 
@@ -670,7 +670,7 @@ nonisolated extension ProtoWriteChunkRequest: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWriteChunkRequest, rhs: ProtoWriteChunkRequest) -> Bool {
+  package static func areEqual(lhs: ProtoWriteChunkRequest, rhs: ProtoWriteChunkRequest) -> Bool {
     if lhs.chunk != rhs.chunk {return false}
     if lhs.bytes != rhs.bytes {return false}
     if lhs.owner != rhs.owner {return false}
@@ -682,7 +682,7 @@ nonisolated extension ProtoWriteChunkRequest: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoWriteChunkReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWriteChunkReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WriteChunkReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{1}epoch\0")
 
@@ -713,7 +713,7 @@ nonisolated extension ProtoWriteChunkReply: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWriteChunkReply, rhs: ProtoWriteChunkReply) -> Bool {
+  package static func areEqual(lhs: ProtoWriteChunkReply, rhs: ProtoWriteChunkReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.epoch != rhs.epoch {return false}
@@ -722,7 +722,7 @@ nonisolated extension ProtoWriteChunkReply: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReadChunkRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunk\0\u{3}first_block\0\u{3}block_count\0\u{3}is_last_copy\0\u{1}slot\0\u{3}verifies_tags\0\u{3}direct_session\0\u{3}direct_transfer\0")
 
@@ -777,7 +777,7 @@ nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReadChunkRequest, rhs: ProtoReadChunkRequest) -> Bool {
+  package static func areEqual(lhs: ProtoReadChunkRequest, rhs: ProtoReadChunkRequest) -> Bool {
     if lhs.chunk != rhs.chunk {return false}
     if lhs.firstBlock != rhs.firstBlock {return false}
     if lhs.blockCount != rhs.blockCount {return false}
@@ -791,7 +791,7 @@ nonisolated extension ProtoReadChunkRequest: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoReadChunkReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReadChunkReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReadChunkReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{3}chunk_bytes\0\u{1}owner\0\u{3}throttle_ms\0\u{1}fragment\0\u{3}is_unchecked\0\u{3}is_direct\0")
 
@@ -846,7 +846,7 @@ nonisolated extension ProtoReadChunkReply: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReadChunkReply, rhs: ProtoReadChunkReply) -> Bool {
+  package static func areEqual(lhs: ProtoReadChunkReply, rhs: ProtoReadChunkReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.chunkBytes != rhs.chunkBytes {return false}
@@ -860,7 +860,7 @@ nonisolated extension ProtoReadChunkReply: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoDeleteChunksRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeleteChunksRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteChunksRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunks\0")
 
@@ -883,14 +883,14 @@ nonisolated extension ProtoDeleteChunksRequest: SwiftProtobuf.Message, SwiftProt
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeleteChunksRequest, rhs: ProtoDeleteChunksRequest) -> Bool {
+  package static func areEqual(lhs: ProtoDeleteChunksRequest, rhs: ProtoDeleteChunksRequest) -> Bool {
     if lhs.chunks != rhs.chunks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoDeleteChunksReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeleteChunksReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteChunksReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0")
 
@@ -917,7 +917,7 @@ nonisolated extension ProtoDeleteChunksReply: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeleteChunksReply, rhs: ProtoDeleteChunksReply) -> Bool {
+  package static func areEqual(lhs: ProtoDeleteChunksReply, rhs: ProtoDeleteChunksReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -925,7 +925,7 @@ nonisolated extension ProtoDeleteChunksReply: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoListChunksRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListChunksRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListChunksRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{1}after\0\u{1}limit\0\u{3}at_epoch\0")
 
@@ -960,7 +960,7 @@ nonisolated extension ProtoListChunksRequest: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListChunksRequest, rhs: ProtoListChunksRequest) -> Bool {
+  package static func areEqual(lhs: ProtoListChunksRequest, rhs: ProtoListChunksRequest) -> Bool {
     if lhs.partition != rhs.partition {return false}
     if lhs.after != rhs.after {return false}
     if lhs.limit != rhs.limit {return false}
@@ -970,7 +970,7 @@ nonisolated extension ProtoListChunksRequest: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoListChunksReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListChunksReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListChunksReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{1}chunks\0\u{3}is_truncated\0")
 
@@ -1005,7 +1005,7 @@ nonisolated extension ProtoListChunksReply: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListChunksReply, rhs: ProtoListChunksReply) -> Bool {
+  package static func areEqual(lhs: ProtoListChunksReply, rhs: ProtoListChunksReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.chunks != rhs.chunks {return false}
@@ -1015,7 +1015,7 @@ nonisolated extension ProtoListChunksReply: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoPullChunksRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPullChunksRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PullChunksRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunks\0\u{1}sources\0\u{3}is_last_copy\0")
 
@@ -1046,7 +1046,7 @@ nonisolated extension ProtoPullChunksRequest: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPullChunksRequest, rhs: ProtoPullChunksRequest) -> Bool {
+  package static func areEqual(lhs: ProtoPullChunksRequest, rhs: ProtoPullChunksRequest) -> Bool {
     if lhs.chunks != rhs.chunks {return false}
     if lhs.sources != rhs.sources {return false}
     if lhs.isLastCopy != rhs.isLastCopy {return false}
@@ -1055,7 +1055,7 @@ nonisolated extension ProtoPullChunksRequest: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoPullChunksReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPullChunksReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PullChunksReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{1}failed\0\u{1}present\0")
 
@@ -1090,7 +1090,7 @@ nonisolated extension ProtoPullChunksReply: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPullChunksReply, rhs: ProtoPullChunksReply) -> Bool {
+  package static func areEqual(lhs: ProtoPullChunksReply, rhs: ProtoPullChunksReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.failed != rhs.failed {return false}
@@ -1100,7 +1100,7 @@ nonisolated extension ProtoPullChunksReply: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoPullPartitionRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPullPartitionRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PullPartitionRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{1}epoch\0\u{1}sources\0")
 
@@ -1131,7 +1131,7 @@ nonisolated extension ProtoPullPartitionRequest: SwiftProtobuf.Message, SwiftPro
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPullPartitionRequest, rhs: ProtoPullPartitionRequest) -> Bool {
+  package static func areEqual(lhs: ProtoPullPartitionRequest, rhs: ProtoPullPartitionRequest) -> Bool {
     if lhs.partition != rhs.partition {return false}
     if lhs.epoch != rhs.epoch {return false}
     if lhs.sources != rhs.sources {return false}
@@ -1140,7 +1140,7 @@ nonisolated extension ProtoPullPartitionRequest: SwiftProtobuf.Message, SwiftPro
   }
 }
 
-nonisolated extension ProtoPullPartitionReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPullPartitionReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PullPartitionReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{3}chunks_copied\0\u{3}bytes_copied\0\u{1}unreachable\0\u{1}failed\0\u{3}failed_count\0")
 
@@ -1187,7 +1187,7 @@ nonisolated extension ProtoPullPartitionReply: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPullPartitionReply, rhs: ProtoPullPartitionReply) -> Bool {
+  package static func areEqual(lhs: ProtoPullPartitionReply, rhs: ProtoPullPartitionReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.chunksCopied != rhs.chunksCopied {return false}
@@ -1200,7 +1200,7 @@ nonisolated extension ProtoPullPartitionReply: SwiftProtobuf.Message, SwiftProto
   }
 }
 
-nonisolated extension ProtoProbePoolRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoProbePoolRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProbePoolRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}profile\0\u{3}at_epoch\0")
 
@@ -1227,7 +1227,7 @@ nonisolated extension ProtoProbePoolRequest: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoProbePoolRequest, rhs: ProtoProbePoolRequest) -> Bool {
+  package static func areEqual(lhs: ProtoProbePoolRequest, rhs: ProtoProbePoolRequest) -> Bool {
     if lhs.profile != rhs.profile {return false}
     if lhs.atEpoch != rhs.atEpoch {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1235,7 +1235,7 @@ nonisolated extension ProtoProbePoolRequest: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoProbePoolReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoProbePoolReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProbePoolReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{3}is_empty\0")
 
@@ -1266,7 +1266,7 @@ nonisolated extension ProtoProbePoolReply: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoProbePoolReply, rhs: ProtoProbePoolReply) -> Bool {
+  package static func areEqual(lhs: ProtoProbePoolReply, rhs: ProtoProbePoolReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.isEmpty != rhs.isEmpty {return false}
@@ -1275,7 +1275,7 @@ nonisolated extension ProtoProbePoolReply: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoProbeChunksRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoProbeChunksRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProbeChunksRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunks\0")
 
@@ -1298,14 +1298,14 @@ nonisolated extension ProtoProbeChunksRequest: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoProbeChunksRequest, rhs: ProtoProbeChunksRequest) -> Bool {
+  package static func areEqual(lhs: ProtoProbeChunksRequest, rhs: ProtoProbeChunksRequest) -> Bool {
     if lhs.chunks != rhs.chunks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoProbeChunksReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoProbeChunksReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProbeChunksReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{1}presence\0\u{3}time_ms\0\u{1}slots\0")
 
@@ -1344,7 +1344,7 @@ nonisolated extension ProtoProbeChunksReply: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoProbeChunksReply, rhs: ProtoProbeChunksReply) -> Bool {
+  package static func areEqual(lhs: ProtoProbeChunksReply, rhs: ProtoProbeChunksReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.presence != rhs.presence {return false}
@@ -1355,7 +1355,7 @@ nonisolated extension ProtoProbeChunksReply: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoChunkOwnersRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChunkOwnersRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChunkOwnersRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}after\0\u{1}chunks\0")
 
@@ -1382,7 +1382,7 @@ nonisolated extension ProtoChunkOwnersRequest: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChunkOwnersRequest, rhs: ProtoChunkOwnersRequest) -> Bool {
+  package static func areEqual(lhs: ProtoChunkOwnersRequest, rhs: ProtoChunkOwnersRequest) -> Bool {
     if lhs.after != rhs.after {return false}
     if lhs.chunks != rhs.chunks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1390,7 +1390,7 @@ nonisolated extension ProtoChunkOwnersRequest: SwiftProtobuf.Message, SwiftProto
   }
 }
 
-nonisolated extension ProtoChunkOwner: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChunkOwner: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChunkOwner"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunk\0\u{1}owner\0")
 
@@ -1417,7 +1417,7 @@ nonisolated extension ProtoChunkOwner: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChunkOwner, rhs: ProtoChunkOwner) -> Bool {
+  package static func areEqual(lhs: ProtoChunkOwner, rhs: ProtoChunkOwner) -> Bool {
     if lhs.chunk != rhs.chunk {return false}
     if lhs.owner != rhs.owner {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1425,7 +1425,7 @@ nonisolated extension ProtoChunkOwner: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoChunkOwnersReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChunkOwnersReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChunkOwnersReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}detail\0\u{1}chunks\0\u{3}is_truncated\0")
 
@@ -1460,7 +1460,7 @@ nonisolated extension ProtoChunkOwnersReply: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChunkOwnersReply, rhs: ProtoChunkOwnersReply) -> Bool {
+  package static func areEqual(lhs: ProtoChunkOwnersReply, rhs: ProtoChunkOwnersReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.chunks != rhs.chunks {return false}

@@ -405,7 +405,7 @@ package nonisolated struct ProtoControlConversion: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoBucketProfile: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBucketProfile: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BucketProfile"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}profile\0")
 
@@ -432,7 +432,7 @@ nonisolated extension ProtoBucketProfile: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBucketProfile, rhs: ProtoBucketProfile) -> Bool {
+  package static func areEqual(lhs: ProtoBucketProfile, rhs: ProtoBucketProfile) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.profile != rhs.profile {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -440,7 +440,7 @@ nonisolated extension ProtoBucketProfile: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoConversionPolicy: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConversionPolicy: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConversionPolicy"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{1}profile\0\u{1}overrides\0")
 
@@ -471,7 +471,7 @@ nonisolated extension ProtoConversionPolicy: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConversionPolicy, rhs: ProtoConversionPolicy) -> Bool {
+  package static func areEqual(lhs: ProtoConversionPolicy, rhs: ProtoConversionPolicy) -> Bool {
     if lhs.revision != rhs.revision {return false}
     if lhs.profile != rhs.profile {return false}
     if lhs.overrides != rhs.overrides {return false}
@@ -480,7 +480,7 @@ nonisolated extension ProtoConversionPolicy: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoSwapChunk: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSwapChunk: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SwapChunk"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}address\0\u{1}position\0\u{3}old_chunk\0\u{3}new_chunk\0\u{1}lacking\0")
 
@@ -523,7 +523,7 @@ nonisolated extension ProtoSwapChunk: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSwapChunk, rhs: ProtoSwapChunk) -> Bool {
+  package static func areEqual(lhs: ProtoSwapChunk, rhs: ProtoSwapChunk) -> Bool {
     if lhs._address != rhs._address {return false}
     if lhs.position != rhs.position {return false}
     if lhs.oldChunk != rhs.oldChunk {return false}
@@ -534,7 +534,7 @@ nonisolated extension ProtoSwapChunk: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoConversionTask: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConversionTask: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConversionTask"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}row\0\u{1}bucket\0\u{1}key\0\u{1}profile\0\u{1}cursor\0\u{3}remaining_bytes\0\u{3}needs_another_pass\0\u{1}failure\0\u{3}failed_ms\0")
 
@@ -637,7 +637,7 @@ nonisolated extension ProtoConversionTask: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConversionTask, rhs: ProtoConversionTask) -> Bool {
+  package static func areEqual(lhs: ProtoConversionTask, rhs: ProtoConversionTask) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -660,7 +660,7 @@ nonisolated extension ProtoConversionTask: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoConversionPage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConversionPage: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConversionPage"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}entries\0\u{1}next\0\u{3}examined_bytes\0")
 
@@ -695,7 +695,7 @@ nonisolated extension ProtoConversionPage: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConversionPage, rhs: ProtoConversionPage) -> Bool {
+  package static func areEqual(lhs: ProtoConversionPage, rhs: ProtoConversionPage) -> Bool {
     if lhs.entries != rhs.entries {return false}
     if lhs._next != rhs._next {return false}
     if lhs.examinedBytes != rhs.examinedBytes {return false}
@@ -704,7 +704,7 @@ nonisolated extension ProtoConversionPage: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoSkippedKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSkippedKey: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SkippedKey"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}reason\0")
 
@@ -731,7 +731,7 @@ nonisolated extension ProtoSkippedKey: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSkippedKey, rhs: ProtoSkippedKey) -> Bool {
+  package static func areEqual(lhs: ProtoSkippedKey, rhs: ProtoSkippedKey) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.reason != rhs.reason {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -739,7 +739,7 @@ nonisolated extension ProtoSkippedKey: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoAdvanceConversion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoAdvanceConversion: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AdvanceConversion"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}row\0\u{1}next\0\u{3}examined_bytes\0\u{1}skipped\0")
 
@@ -778,7 +778,7 @@ nonisolated extension ProtoAdvanceConversion: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoAdvanceConversion, rhs: ProtoAdvanceConversion) -> Bool {
+  package static func areEqual(lhs: ProtoAdvanceConversion, rhs: ProtoAdvanceConversion) -> Bool {
     if lhs.row != rhs.row {return false}
     if lhs._next != rhs._next {return false}
     if lhs.examinedBytes != rhs.examinedBytes {return false}
@@ -788,7 +788,7 @@ nonisolated extension ProtoAdvanceConversion: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoGetConversionQueue: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetConversionQueue: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetConversionQueue"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}retry_before_ms\0\u{3}blocked_profiles\0")
 
@@ -815,7 +815,7 @@ nonisolated extension ProtoGetConversionQueue: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetConversionQueue, rhs: ProtoGetConversionQueue) -> Bool {
+  package static func areEqual(lhs: ProtoGetConversionQueue, rhs: ProtoGetConversionQueue) -> Bool {
     if lhs.retryBeforeMs != rhs.retryBeforeMs {return false}
     if lhs.blockedProfiles != rhs.blockedProfiles {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -823,7 +823,7 @@ nonisolated extension ProtoGetConversionQueue: SwiftProtobuf.Message, SwiftProto
   }
 }
 
-nonisolated extension ProtoConversionQueue: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConversionQueue: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConversionQueue"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}policy\0\u{1}due\0\u{1}failed\0\u{3}failed_count\0\u{3}remaining_bytes\0\u{3}converted_chunks\0\u{3}converted_bytes\0\u{3}examined_bytes\0\u{3}task_count\0")
 
@@ -882,7 +882,7 @@ nonisolated extension ProtoConversionQueue: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConversionQueue, rhs: ProtoConversionQueue) -> Bool {
+  package static func areEqual(lhs: ProtoConversionQueue, rhs: ProtoConversionQueue) -> Bool {
     if lhs._policy != rhs._policy {return false}
     if lhs.due != rhs.due {return false}
     if lhs.failed != rhs.failed {return false}
@@ -897,7 +897,7 @@ nonisolated extension ProtoConversionQueue: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoGetConversionControl: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetConversionControl: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetConversionControl"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -910,13 +910,13 @@ nonisolated extension ProtoGetConversionControl: SwiftProtobuf.Message, SwiftPro
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetConversionControl, rhs: ProtoGetConversionControl) -> Bool {
+  package static func areEqual(lhs: ProtoGetConversionControl, rhs: ProtoGetConversionControl) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoConversionControl: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConversionControl: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConversionControl"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_paused\0\u{3}bytes_per_second\0\u{1}owner\0\u{1}renewals\0\u{3}resumed_ms\0\u{1}revision\0")
 
@@ -959,7 +959,7 @@ nonisolated extension ProtoConversionControl: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConversionControl, rhs: ProtoConversionControl) -> Bool {
+  package static func areEqual(lhs: ProtoConversionControl, rhs: ProtoConversionControl) -> Bool {
     if lhs.isPaused != rhs.isPaused {return false}
     if lhs.bytesPerSecond != rhs.bytesPerSecond {return false}
     if lhs.owner != rhs.owner {return false}
@@ -971,7 +971,7 @@ nonisolated extension ProtoConversionControl: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoConversionLease: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConversionLease: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConversionLease"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}gateway\0\u{3}expired_renewals\0")
 
@@ -998,7 +998,7 @@ nonisolated extension ProtoConversionLease: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConversionLease, rhs: ProtoConversionLease) -> Bool {
+  package static func areEqual(lhs: ProtoConversionLease, rhs: ProtoConversionLease) -> Bool {
     if lhs.gateway != rhs.gateway {return false}
     if lhs.expiredRenewals != rhs.expiredRenewals {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1006,7 +1006,7 @@ nonisolated extension ProtoConversionLease: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoControlConversion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoControlConversion: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ControlConversion"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_paused\0\u{3}bytes_per_second\0\u{1}lease\0\u{1}release\0")
 
@@ -1085,7 +1085,7 @@ nonisolated extension ProtoControlConversion: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoControlConversion, rhs: ProtoControlConversion) -> Bool {
+  package static func areEqual(lhs: ProtoControlConversion, rhs: ProtoControlConversion) -> Bool {
     if lhs.change != rhs.change {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true

@@ -471,7 +471,7 @@ package nonisolated struct ProtoStoredComparison: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoDigestSpan: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDigestSpan: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DigestSpan"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}token\0\u{1}table\0\u{1}before\0\u{3}restarts_watches\0\u{3}is_long\0")
 
@@ -510,7 +510,7 @@ nonisolated extension ProtoDigestSpan: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDigestSpan, rhs: ProtoDigestSpan) -> Bool {
+  package static func areEqual(lhs: ProtoDigestSpan, rhs: ProtoDigestSpan) -> Bool {
     if lhs.token != rhs.token {return false}
     if lhs.table != rhs.table {return false}
     if lhs.before != rhs.before {return false}
@@ -521,7 +521,7 @@ nonisolated extension ProtoDigestSpan: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoKeyColumn: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoKeyColumn: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".KeyColumn"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}integer\0\u{1}real\0\u{1}text\0\u{1}blob\0")
 
@@ -595,14 +595,14 @@ nonisolated extension ProtoKeyColumn: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoKeyColumn, rhs: ProtoKeyColumn) -> Bool {
+  package static func areEqual(lhs: ProtoKeyColumn, rhs: ProtoKeyColumn) -> Bool {
     if lhs.value != rhs.value {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoSpanDigest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSpanDigest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SpanDigest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sha256\0\u{1}rows\0\u{1}next\0\u{1}tables\0\u{1}error\0")
 
@@ -641,7 +641,7 @@ nonisolated extension ProtoSpanDigest: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSpanDigest, rhs: ProtoSpanDigest) -> Bool {
+  package static func areEqual(lhs: ProtoSpanDigest, rhs: ProtoSpanDigest) -> Bool {
     if lhs.sha256 != rhs.sha256 {return false}
     if lhs.rows != rhs.rows {return false}
     if lhs.next != rhs.next {return false}
@@ -652,7 +652,7 @@ nonisolated extension ProtoSpanDigest: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoComparisonStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoComparisonStatus: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ComparisonStatus"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{3}census_request\0\u{3}started_ms\0\u{3}finished_ms\0\u{1}rows\0\u{1}verified\0\u{1}differing\0\u{1}unknown\0\u{3}is_undecided\0\u{1}rebuilt\0\u{1}table\0\u{1}attempts\0\u{1}checkpoint\0")
 
@@ -779,7 +779,7 @@ nonisolated extension ProtoComparisonStatus: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoComparisonStatus, rhs: ProtoComparisonStatus) -> Bool {
+  package static func areEqual(lhs: ProtoComparisonStatus, rhs: ProtoComparisonStatus) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -806,7 +806,7 @@ nonisolated extension ProtoComparisonStatus: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoComparisonCheckpoint: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoComparisonCheckpoint: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ComparisonCheckpoint"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}census_request\0\u{3}started_ms\0\u{3}saved_ms\0\u{1}participants\0\u{1}next\0\u{1}rows\0")
 
@@ -853,7 +853,7 @@ nonisolated extension ProtoComparisonCheckpoint: SwiftProtobuf.Message, SwiftPro
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoComparisonCheckpoint, rhs: ProtoComparisonCheckpoint) -> Bool {
+  package static func areEqual(lhs: ProtoComparisonCheckpoint, rhs: ProtoComparisonCheckpoint) -> Bool {
     if lhs.censusRequest != rhs.censusRequest {return false}
     if lhs.startedMs != rhs.startedMs {return false}
     if lhs.savedMs != rhs.savedMs {return false}
@@ -865,7 +865,7 @@ nonisolated extension ProtoComparisonCheckpoint: SwiftProtobuf.Message, SwiftPro
   }
 }
 
-nonisolated extension ProtoComparisonProgress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoComparisonProgress: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ComparisonProgress"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}checked_rows\0\u{3}compared_rows\0")
 
@@ -896,7 +896,7 @@ nonisolated extension ProtoComparisonProgress: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoComparisonProgress, rhs: ProtoComparisonProgress) -> Bool {
+  package static func areEqual(lhs: ProtoComparisonProgress, rhs: ProtoComparisonProgress) -> Bool {
     if lhs._checkedRows != rhs._checkedRows {return false}
     if lhs._comparedRows != rhs._comparedRows {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -904,7 +904,7 @@ nonisolated extension ProtoComparisonProgress: SwiftProtobuf.Message, SwiftProto
   }
 }
 
-nonisolated extension ProtoDigestRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDigestRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DigestRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}token\0\u{1}status\0\u{3}snapshot_from\0\u{1}witness\0\u{3}check_within_ms\0")
 
@@ -1004,7 +1004,7 @@ nonisolated extension ProtoDigestRequest: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDigestRequest, rhs: ProtoDigestRequest) -> Bool {
+  package static func areEqual(lhs: ProtoDigestRequest, rhs: ProtoDigestRequest) -> Bool {
     if lhs.range != rhs.range {return false}
     if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1012,7 +1012,7 @@ nonisolated extension ProtoDigestRequest: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoWitnessRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWitnessRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WitnessRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}index\0\u{1}query\0")
 
@@ -1039,7 +1039,7 @@ nonisolated extension ProtoWitnessRequest: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWitnessRequest, rhs: ProtoWitnessRequest) -> Bool {
+  package static func areEqual(lhs: ProtoWitnessRequest, rhs: ProtoWitnessRequest) -> Bool {
     if lhs.index != rhs.index {return false}
     if lhs.query != rhs.query {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1047,7 +1047,7 @@ nonisolated extension ProtoWitnessRequest: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DigestReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}digest\0\u{1}status\0\u{3}is_rebuilding\0\u{3}is_damaged\0\u{3}is_suspended\0\u{3}had_read_error\0\u{1}response\0\u{3}is_on_hold\0\u{3}is_checking\0\u{3}check_progress\0\u{3}has_checksums\0\u{3}wants_comparison\0")
 
@@ -1118,7 +1118,7 @@ nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDigestReply, rhs: ProtoDigestReply) -> Bool {
+  package static func areEqual(lhs: ProtoDigestReply, rhs: ProtoDigestReply) -> Bool {
     if lhs._digest != rhs._digest {return false}
     if lhs._status != rhs._status {return false}
     if lhs.isRebuilding != rhs.isRebuilding {return false}
@@ -1136,7 +1136,7 @@ nonisolated extension ProtoDigestReply: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoStoredComparison: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoStoredComparison: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".StoredComparison"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}status\0")
 
@@ -1167,7 +1167,7 @@ nonisolated extension ProtoStoredComparison: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoStoredComparison, rhs: ProtoStoredComparison) -> Bool {
+  package static func areEqual(lhs: ProtoStoredComparison, rhs: ProtoStoredComparison) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs._status != rhs._status {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}

@@ -259,7 +259,7 @@ package nonisolated struct ProtoChangedKeyList: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoBeginImport: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBeginImport: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BeginImport"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}migration\0\u{1}resumes\0")
 
@@ -290,7 +290,7 @@ nonisolated extension ProtoBeginImport: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBeginImport, rhs: ProtoBeginImport) -> Bool {
+  package static func areEqual(lhs: ProtoBeginImport, rhs: ProtoBeginImport) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.migration != rhs.migration {return false}
     if lhs.resumes != rhs.resumes {return false}
@@ -299,7 +299,7 @@ nonisolated extension ProtoBeginImport: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoEndImport: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoEndImport: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".EndImport"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}migration\0\u{1}outcome\0")
 
@@ -330,7 +330,7 @@ nonisolated extension ProtoEndImport: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoEndImport, rhs: ProtoEndImport) -> Bool {
+  package static func areEqual(lhs: ProtoEndImport, rhs: ProtoEndImport) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.migration != rhs.migration {return false}
     if lhs.outcome != rhs.outcome {return false}
@@ -343,7 +343,7 @@ nonisolated extension ProtoEndImport.Outcome: SwiftProtobuf._ProtoNameProviding 
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0OUTCOME_UNKNOWN\0\u{1}OUTCOME_COMPLETE\0\u{1}OUTCOME_INTERRUPTED\0")
 }
 
-nonisolated extension ProtoAdoptVersions: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoAdoptVersions: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AdoptVersions"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}migration\0\u{1}versions\0\u{3}is_last\0")
 
@@ -378,7 +378,7 @@ nonisolated extension ProtoAdoptVersions: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoAdoptVersions, rhs: ProtoAdoptVersions) -> Bool {
+  package static func areEqual(lhs: ProtoAdoptVersions, rhs: ProtoAdoptVersions) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.migration != rhs.migration {return false}
     if lhs.versions != rhs.versions {return false}
@@ -388,7 +388,7 @@ nonisolated extension ProtoAdoptVersions: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoVersionName: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoVersionName: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".VersionName"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0")
 
@@ -415,7 +415,7 @@ nonisolated extension ProtoVersionName: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoVersionName, rhs: ProtoVersionName) -> Bool {
+  package static func areEqual(lhs: ProtoVersionName, rhs: ProtoVersionName) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.version != rhs.version {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -423,7 +423,7 @@ nonisolated extension ProtoVersionName: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoFindOverrides: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoFindOverrides: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FindOverrides"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}versions\0")
 
@@ -450,7 +450,7 @@ nonisolated extension ProtoFindOverrides: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFindOverrides, rhs: ProtoFindOverrides) -> Bool {
+  package static func areEqual(lhs: ProtoFindOverrides, rhs: ProtoFindOverrides) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.versions != rhs.versions {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -458,7 +458,7 @@ nonisolated extension ProtoFindOverrides: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoOverrides: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoOverrides: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Overrides"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_overridden\0")
 
@@ -481,14 +481,14 @@ nonisolated extension ProtoOverrides: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoOverrides, rhs: ProtoOverrides) -> Bool {
+  package static func areEqual(lhs: ProtoOverrides, rhs: ProtoOverrides) -> Bool {
     if lhs.isOverridden != rhs.isOverridden {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoListChangedKeys: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListChangedKeys: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListChangedKeys"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}delimiter\0\u{1}after\0\u{1}limit\0")
 
@@ -527,7 +527,7 @@ nonisolated extension ProtoListChangedKeys: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListChangedKeys, rhs: ProtoListChangedKeys) -> Bool {
+  package static func areEqual(lhs: ProtoListChangedKeys, rhs: ProtoListChangedKeys) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.prefix != rhs.prefix {return false}
     if lhs.delimiter != rhs.delimiter {return false}
@@ -538,7 +538,7 @@ nonisolated extension ProtoListChangedKeys: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoChangedKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangedKey: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangedKey"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}current\0\u{3}overrides_all\0\u{3}has_overrides\0")
 
@@ -611,7 +611,7 @@ nonisolated extension ProtoChangedKey: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangedKey, rhs: ProtoChangedKey) -> Bool {
+  package static func areEqual(lhs: ProtoChangedKey, rhs: ProtoChangedKey) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -629,7 +629,7 @@ nonisolated extension ProtoChangedKey: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoChangedKeyList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangedKeyList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangedKeyList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}keys\0\u{3}common_prefixes\0\u{3}is_truncated\0\u{3}next_after\0")
 
@@ -664,7 +664,7 @@ nonisolated extension ProtoChangedKeyList: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangedKeyList, rhs: ProtoChangedKeyList) -> Bool {
+  package static func areEqual(lhs: ProtoChangedKeyList, rhs: ProtoChangedKeyList) -> Bool {
     if lhs.keys != rhs.keys {return false}
     if lhs.commonPrefixes != rhs.commonPrefixes {return false}
     if lhs.isTruncated != rhs.isTruncated {return false}

@@ -1137,7 +1137,7 @@ nonisolated extension ProtoReplicationStatus: SwiftProtobuf._ProtoNameProviding 
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0REPLICATION_STATUS_PENDING\0\u{1}REPLICATION_STATUS_COMPLETED\0\u{1}REPLICATION_STATUS_FAILED\0\u{1}REPLICATION_STATUS_SKIPPED\0")
 }
 
-nonisolated extension ProtoWrappedKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWrappedKey: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WrappedKey"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}kek\0\u{1}nonce\0\u{1}ciphertext\0\u{3}customer_key\0")
 
@@ -1176,7 +1176,7 @@ nonisolated extension ProtoWrappedKey: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWrappedKey, rhs: ProtoWrappedKey) -> Bool {
+  package static func areEqual(lhs: ProtoWrappedKey, rhs: ProtoWrappedKey) -> Bool {
     if lhs.kek != rhs.kek {return false}
     if lhs.nonce != rhs.nonce {return false}
     if lhs.ciphertext != rhs.ciphertext {return false}
@@ -1186,7 +1186,7 @@ nonisolated extension ProtoWrappedKey: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoChunkRef: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChunkRef: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChunkRef"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}bytes\0")
 
@@ -1213,7 +1213,7 @@ nonisolated extension ProtoChunkRef: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChunkRef, rhs: ProtoChunkRef) -> Bool {
+  package static func areEqual(lhs: ProtoChunkRef, rhs: ProtoChunkRef) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.bytes != rhs.bytes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1221,7 +1221,7 @@ nonisolated extension ProtoChunkRef: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoInlineBody: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoInlineBody: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".InlineBody"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}ciphertext\0")
 
@@ -1252,7 +1252,7 @@ nonisolated extension ProtoInlineBody: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoInlineBody, rhs: ProtoInlineBody) -> Bool {
+  package static func areEqual(lhs: ProtoInlineBody, rhs: ProtoInlineBody) -> Bool {
     if lhs._key != rhs._key {return false}
     if lhs.ciphertext != rhs.ciphertext {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1260,7 +1260,7 @@ nonisolated extension ProtoInlineBody: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoChunkedBody: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChunkedBody: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChunkedBody"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}chunks\0")
 
@@ -1291,7 +1291,7 @@ nonisolated extension ProtoChunkedBody: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChunkedBody, rhs: ProtoChunkedBody) -> Bool {
+  package static func areEqual(lhs: ProtoChunkedBody, rhs: ProtoChunkedBody) -> Bool {
     if lhs._key != rhs._key {return false}
     if lhs.chunks != rhs.chunks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1299,7 +1299,7 @@ nonisolated extension ProtoChunkedBody: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoMultipartBody: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMultipartBody: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MultipartBody"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}upload\0\u{3}part_count\0")
 
@@ -1326,7 +1326,7 @@ nonisolated extension ProtoMultipartBody: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMultipartBody, rhs: ProtoMultipartBody) -> Bool {
+  package static func areEqual(lhs: ProtoMultipartBody, rhs: ProtoMultipartBody) -> Bool {
     if lhs.upload != rhs.upload {return false}
     if lhs.partCount != rhs.partCount {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1334,7 +1334,7 @@ nonisolated extension ProtoMultipartBody: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoBody: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBody: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Body"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}inline\0\u{1}chunked\0\u{1}multipart\0")
 
@@ -1411,14 +1411,14 @@ nonisolated extension ProtoBody: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBody, rhs: ProtoBody) -> Bool {
+  package static func areEqual(lhs: ProtoBody, rhs: ProtoBody) -> Bool {
     if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoObjectChecksum: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoObjectChecksum: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ObjectChecksum"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}algorithm\0\u{1}value\0\u{3}is_composite\0")
 
@@ -1449,7 +1449,7 @@ nonisolated extension ProtoObjectChecksum: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoObjectChecksum, rhs: ProtoObjectChecksum) -> Bool {
+  package static func areEqual(lhs: ProtoObjectChecksum, rhs: ProtoObjectChecksum) -> Bool {
     if lhs.algorithm != rhs.algorithm {return false}
     if lhs.value != rhs.value {return false}
     if lhs.isComposite != rhs.isComposite {return false}
@@ -1458,7 +1458,7 @@ nonisolated extension ProtoObjectChecksum: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoNameValue: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoNameValue: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NameValue"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}value\0")
 
@@ -1485,7 +1485,7 @@ nonisolated extension ProtoNameValue: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoNameValue, rhs: ProtoNameValue) -> Bool {
+  package static func areEqual(lhs: ProtoNameValue, rhs: ProtoNameValue) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.value != rhs.value {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1493,7 +1493,7 @@ nonisolated extension ProtoNameValue: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoGrant: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGrant: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Grant"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}kind\0\u{1}user\0\u{1}permission\0")
 
@@ -1524,7 +1524,7 @@ nonisolated extension ProtoGrant: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGrant, rhs: ProtoGrant) -> Bool {
+  package static func areEqual(lhs: ProtoGrant, rhs: ProtoGrant) -> Bool {
     if lhs.kind != rhs.kind {return false}
     if lhs.user != rhs.user {return false}
     if lhs.permission != rhs.permission {return false}
@@ -1533,7 +1533,7 @@ nonisolated extension ProtoGrant: SwiftProtobuf.Message, SwiftProtobuf._MessageI
   }
 }
 
-nonisolated extension ProtoObjectAccess: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoObjectAccess: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ObjectAccess"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}owner\0\u{1}grants\0")
 
@@ -1560,7 +1560,7 @@ nonisolated extension ProtoObjectAccess: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoObjectAccess, rhs: ProtoObjectAccess) -> Bool {
+  package static func areEqual(lhs: ProtoObjectAccess, rhs: ProtoObjectAccess) -> Bool {
     if lhs.owner != rhs.owner {return false}
     if lhs.grants != rhs.grants {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1568,7 +1568,7 @@ nonisolated extension ProtoObjectAccess: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoTag: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoTag: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Tag"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}value\0")
 
@@ -1595,7 +1595,7 @@ nonisolated extension ProtoTag: SwiftProtobuf.Message, SwiftProtobuf._MessageImp
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoTag, rhs: ProtoTag) -> Bool {
+  package static func areEqual(lhs: ProtoTag, rhs: ProtoTag) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.value != rhs.value {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1603,7 +1603,7 @@ nonisolated extension ProtoTag: SwiftProtobuf.Message, SwiftProtobuf._MessageImp
   }
 }
 
-nonisolated extension ProtoTagSet: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoTagSet: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".TagSet"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}tags\0")
 
@@ -1626,14 +1626,14 @@ nonisolated extension ProtoTagSet: SwiftProtobuf.Message, SwiftProtobuf._Message
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoTagSet, rhs: ProtoTagSet) -> Bool {
+  package static func areEqual(lhs: ProtoTagSet, rhs: ProtoTagSet) -> Bool {
     if lhs.tags != rhs.tags {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRetention: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRetention: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Retention"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}mode\0\u{3}until_ms\0")
 
@@ -1660,7 +1660,7 @@ nonisolated extension ProtoRetention: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRetention, rhs: ProtoRetention) -> Bool {
+  package static func areEqual(lhs: ProtoRetention, rhs: ProtoRetention) -> Bool {
     if lhs.mode != rhs.mode {return false}
     if lhs.untilMs != rhs.untilMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1668,7 +1668,7 @@ nonisolated extension ProtoRetention: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoCustomerKeyCheck: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCustomerKeyCheck: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CustomerKeyCheck"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}salt\0\u{1}digest\0\u{1}kms\0")
 
@@ -1703,7 +1703,7 @@ nonisolated extension ProtoCustomerKeyCheck: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCustomerKeyCheck, rhs: ProtoCustomerKeyCheck) -> Bool {
+  package static func areEqual(lhs: ProtoCustomerKeyCheck, rhs: ProtoCustomerKeyCheck) -> Bool {
     if lhs.salt != rhs.salt {return false}
     if lhs.digest != rhs.digest {return false}
     if lhs._kms != rhs._kms {return false}
@@ -1712,7 +1712,7 @@ nonisolated extension ProtoCustomerKeyCheck: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoKMSDataKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoKMSDataKey: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".KMSDataKey"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}ciphertext\0")
 
@@ -1739,7 +1739,7 @@ nonisolated extension ProtoKMSDataKey: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoKMSDataKey, rhs: ProtoKMSDataKey) -> Bool {
+  package static func areEqual(lhs: ProtoKMSDataKey, rhs: ProtoKMSDataKey) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.ciphertext != rhs.ciphertext {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1747,7 +1747,7 @@ nonisolated extension ProtoKMSDataKey: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoKMSParameters: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoKMSParameters: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".KMSParameters"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}key_id\0\u{1}context\0\u{3}is_bucket_key_enabled\0")
 
@@ -1778,7 +1778,7 @@ nonisolated extension ProtoKMSParameters: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoKMSParameters, rhs: ProtoKMSParameters) -> Bool {
+  package static func areEqual(lhs: ProtoKMSParameters, rhs: ProtoKMSParameters) -> Bool {
     if lhs.keyID != rhs.keyID {return false}
     if lhs.context != rhs.context {return false}
     if lhs.isBucketKeyEnabled != rhs.isBucketKeyEnabled {return false}
@@ -1787,7 +1787,7 @@ nonisolated extension ProtoKMSParameters: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoOrigin: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoOrigin: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Origin"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}sequence\0\u{1}fingerprint\0\u{1}revision\0\u{3}is_edited\0\u{1}displacement\0")
 
@@ -1826,7 +1826,7 @@ nonisolated extension ProtoOrigin: SwiftProtobuf.Message, SwiftProtobuf._Message
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoOrigin, rhs: ProtoOrigin) -> Bool {
+  package static func areEqual(lhs: ProtoOrigin, rhs: ProtoOrigin) -> Bool {
     if lhs.sequence != rhs.sequence {return false}
     if lhs.fingerprint != rhs.fingerprint {return false}
     if lhs.revision != rhs.revision {return false}
@@ -1837,7 +1837,7 @@ nonisolated extension ProtoOrigin: SwiftProtobuf.Message, SwiftProtobuf._Message
   }
 }
 
-nonisolated extension ProtoDestinationState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDestinationState: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DestinationState"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}consumer\0\u{1}status\0\u{1}sequence\0\u{3}is_stored\0\u{3}remote_version\0\u{3}delivered_edits\0\u{3}restored_edits\0")
 
@@ -1884,7 +1884,7 @@ nonisolated extension ProtoDestinationState: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDestinationState, rhs: ProtoDestinationState) -> Bool {
+  package static func areEqual(lhs: ProtoDestinationState, rhs: ProtoDestinationState) -> Bool {
     if lhs.consumer != rhs.consumer {return false}
     if lhs.status != rhs.status {return false}
     if lhs.sequence != rhs.sequence {return false}
@@ -1897,7 +1897,7 @@ nonisolated extension ProtoDestinationState: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoReplicationState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReplicationState: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReplicationState"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}destinations\0\u{3}is_replica\0\u{3}tags_ms\0\u{3}retention_ms\0\u{3}legal_hold_ms\0")
 
@@ -1936,7 +1936,7 @@ nonisolated extension ProtoReplicationState: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReplicationState, rhs: ProtoReplicationState) -> Bool {
+  package static func areEqual(lhs: ProtoReplicationState, rhs: ProtoReplicationState) -> Bool {
     if lhs.destinations != rhs.destinations {return false}
     if lhs.isReplica != rhs.isReplica {return false}
     if lhs.tagsMs != rhs.tagsMs {return false}
@@ -1947,7 +1947,7 @@ nonisolated extension ProtoReplicationState: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ObjectHead"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}headers\0\u{3}user_metadata\0\u{1}checksum\0\u{3}part_count\0\u{1}access\0\u{1}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{3}customer_key\0\u{3}null_sequence\0\u{1}kms\0\u{1}origin\0\u{1}replication\0\u{3}committed_us\0\u{1}content\0\u{3}is_hashed\0")
 
@@ -2116,7 +2116,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoObjectHead, rhs: ProtoObjectHead) -> Bool {
+  package static func areEqual(lhs: ProtoObjectHead, rhs: ProtoObjectHead) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -2150,7 +2150,7 @@ nonisolated extension ProtoObjectHead: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoHeadState: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeadState"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{9}version\0\u{3}tag_count\0\u{1}retention\0\u{3}legal_hold\0\u{4}\u{2}null_sequence\0\u{2}\u{2}origin\0\u{1}replication\0\u{3}committed_us\0\u{1}content\0")
 
@@ -2253,7 +2253,7 @@ nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoHeadState, rhs: ProtoHeadState) -> Bool {
+  package static func areEqual(lhs: ProtoHeadState, rhs: ProtoHeadState) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -2276,7 +2276,7 @@ nonisolated extension ProtoHeadState: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoHeadOwner: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoHeadOwner: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeadOwner"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{8}access\0\u{1}version\0\u{2}\u{7}origin\0")
 
@@ -2311,7 +2311,7 @@ nonisolated extension ProtoHeadOwner: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoHeadOwner, rhs: ProtoHeadOwner) -> Bool {
+  package static func areEqual(lhs: ProtoHeadOwner, rhs: ProtoHeadOwner) -> Bool {
     if lhs._access != rhs._access {return false}
     if lhs.version != rhs.version {return false}
     if lhs._origin != rhs._origin {return false}
@@ -2320,7 +2320,7 @@ nonisolated extension ProtoHeadOwner: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoHeadOwner.Access: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoHeadOwner.Access: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = ProtoHeadOwner.protoMessageName + ".Access"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}owner\0")
 
@@ -2343,14 +2343,14 @@ nonisolated extension ProtoHeadOwner.Access: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoHeadOwner.Access, rhs: ProtoHeadOwner.Access) -> Bool {
+  package static func areEqual(lhs: ProtoHeadOwner.Access, rhs: ProtoHeadOwner.Access) -> Bool {
     if lhs.owner != rhs.owner {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoPart: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPart: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Part"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{1}checksum\0\u{1}body\0\u{1}offset\0\u{3}default_crc\0")
 
@@ -2447,7 +2447,7 @@ nonisolated extension ProtoPart: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPart, rhs: ProtoPart) -> Bool {
+  package static func areEqual(lhs: ProtoPart, rhs: ProtoPart) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -2469,7 +2469,7 @@ nonisolated extension ProtoPart: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
   }
 }
 
-nonisolated extension ProtoUpload: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoUpload: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Upload"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}key\0\u{3}initiated_ms\0\u{1}head\0\u{1}owner\0\u{1}initiator\0\u{3}policy_headers\0\u{1}tags\0\u{3}is_import\0")
 
@@ -2528,7 +2528,7 @@ nonisolated extension ProtoUpload: SwiftProtobuf.Message, SwiftProtobuf._Message
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoUpload, rhs: ProtoUpload) -> Bool {
+  package static func areEqual(lhs: ProtoUpload, rhs: ProtoUpload) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.key != rhs.key {return false}
     if lhs.initiatedMs != rhs.initiatedMs {return false}

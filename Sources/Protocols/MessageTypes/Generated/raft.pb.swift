@@ -407,7 +407,7 @@ package nonisolated struct ProtoRaftNote: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoRaftBatch: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftBatch: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftBatch"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}messages\0")
 
@@ -430,14 +430,14 @@ nonisolated extension ProtoRaftBatch: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftBatch, rhs: ProtoRaftBatch) -> Bool {
+  package static func areEqual(lhs: ProtoRaftBatch, rhs: ProtoRaftBatch) -> Bool {
     if lhs.messages != rhs.messages {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRaftEnvelope: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftEnvelope: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftEnvelope"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}term\0\u{1}vote\0\u{3}vote_reply\0\u{1}append\0\u{3}append_reply\0\u{1}heartbeat\0\u{3}heartbeat_reply\0\u{3}timeout_now\0")
 
@@ -590,7 +590,7 @@ nonisolated extension ProtoRaftEnvelope: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftEnvelope, rhs: ProtoRaftEnvelope) -> Bool {
+  package static func areEqual(lhs: ProtoRaftEnvelope, rhs: ProtoRaftEnvelope) -> Bool {
     if lhs.range != rhs.range {return false}
     if lhs.term != rhs.term {return false}
     if lhs.kind != rhs.kind {return false}
@@ -599,7 +599,7 @@ nonisolated extension ProtoRaftEnvelope: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoRaftVoteRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftVoteRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftVoteRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_pre_vote\0\u{3}is_forced\0\u{3}last_index\0\u{3}last_term\0")
 
@@ -634,7 +634,7 @@ nonisolated extension ProtoRaftVoteRequest: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftVoteRequest, rhs: ProtoRaftVoteRequest) -> Bool {
+  package static func areEqual(lhs: ProtoRaftVoteRequest, rhs: ProtoRaftVoteRequest) -> Bool {
     if lhs.isPreVote != rhs.isPreVote {return false}
     if lhs.isForced != rhs.isForced {return false}
     if lhs.lastIndex != rhs.lastIndex {return false}
@@ -644,7 +644,7 @@ nonisolated extension ProtoRaftVoteRequest: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoRaftVoteReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftVoteReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftVoteReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_pre_vote\0\u{3}is_granted\0")
 
@@ -671,7 +671,7 @@ nonisolated extension ProtoRaftVoteReply: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftVoteReply, rhs: ProtoRaftVoteReply) -> Bool {
+  package static func areEqual(lhs: ProtoRaftVoteReply, rhs: ProtoRaftVoteReply) -> Bool {
     if lhs.isPreVote != rhs.isPreVote {return false}
     if lhs.isGranted != rhs.isGranted {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -679,7 +679,7 @@ nonisolated extension ProtoRaftVoteReply: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoRaftMembership: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftMembership: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftMembership"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}voters\0\u{1}learners\0")
 
@@ -706,7 +706,7 @@ nonisolated extension ProtoRaftMembership: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftMembership, rhs: ProtoRaftMembership) -> Bool {
+  package static func areEqual(lhs: ProtoRaftMembership, rhs: ProtoRaftMembership) -> Bool {
     if lhs.voters != rhs.voters {return false}
     if lhs.learners != rhs.learners {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -714,7 +714,7 @@ nonisolated extension ProtoRaftMembership: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoRaftLogEntry: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftLogEntry: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftLogEntry"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}term\0\u{1}command\0\u{1}membership\0")
 
@@ -773,7 +773,7 @@ nonisolated extension ProtoRaftLogEntry: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftLogEntry, rhs: ProtoRaftLogEntry) -> Bool {
+  package static func areEqual(lhs: ProtoRaftLogEntry, rhs: ProtoRaftLogEntry) -> Bool {
     if lhs.term != rhs.term {return false}
     if lhs.payload != rhs.payload {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -781,7 +781,7 @@ nonisolated extension ProtoRaftLogEntry: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoRaftAppend: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftAppend: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftAppend"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}previous_index\0\u{3}previous_term\0\u{1}entries\0\u{1}commit\0\u{3}sent_at\0\u{1}round\0")
 
@@ -824,7 +824,7 @@ nonisolated extension ProtoRaftAppend: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftAppend, rhs: ProtoRaftAppend) -> Bool {
+  package static func areEqual(lhs: ProtoRaftAppend, rhs: ProtoRaftAppend) -> Bool {
     if lhs.previousIndex != rhs.previousIndex {return false}
     if lhs.previousTerm != rhs.previousTerm {return false}
     if lhs.entries != rhs.entries {return false}
@@ -836,7 +836,7 @@ nonisolated extension ProtoRaftAppend: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoRaftAppendReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftAppendReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftAppendReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_rejected\0\u{1}matched\0\u{3}previous_index\0\u{3}hint_index\0\u{3}hint_term\0\u{3}sent_at\0\u{1}round\0")
 
@@ -883,7 +883,7 @@ nonisolated extension ProtoRaftAppendReply: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftAppendReply, rhs: ProtoRaftAppendReply) -> Bool {
+  package static func areEqual(lhs: ProtoRaftAppendReply, rhs: ProtoRaftAppendReply) -> Bool {
     if lhs.isRejected != rhs.isRejected {return false}
     if lhs.matched != rhs.matched {return false}
     if lhs.previousIndex != rhs.previousIndex {return false}
@@ -896,7 +896,7 @@ nonisolated extension ProtoRaftAppendReply: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoRaftHeartbeat: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftHeartbeat: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftHeartbeat"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}commit\0\u{3}sent_at\0\u{1}round\0\u{3}leader_commit\0")
 
@@ -931,7 +931,7 @@ nonisolated extension ProtoRaftHeartbeat: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftHeartbeat, rhs: ProtoRaftHeartbeat) -> Bool {
+  package static func areEqual(lhs: ProtoRaftHeartbeat, rhs: ProtoRaftHeartbeat) -> Bool {
     if lhs.commit != rhs.commit {return false}
     if lhs.sentAt != rhs.sentAt {return false}
     if lhs.round != rhs.round {return false}
@@ -941,7 +941,7 @@ nonisolated extension ProtoRaftHeartbeat: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoRaftHeartbeatReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftHeartbeatReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftHeartbeatReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}sent_at\0\u{1}round\0")
 
@@ -968,7 +968,7 @@ nonisolated extension ProtoRaftHeartbeatReply: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftHeartbeatReply, rhs: ProtoRaftHeartbeatReply) -> Bool {
+  package static func areEqual(lhs: ProtoRaftHeartbeatReply, rhs: ProtoRaftHeartbeatReply) -> Bool {
     if lhs.sentAt != rhs.sentAt {return false}
     if lhs.round != rhs.round {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -976,7 +976,7 @@ nonisolated extension ProtoRaftHeartbeatReply: SwiftProtobuf.Message, SwiftProto
   }
 }
 
-nonisolated extension ProtoRaftTimeoutNow: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftTimeoutNow: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftTimeoutNow"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -989,13 +989,13 @@ nonisolated extension ProtoRaftTimeoutNow: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftTimeoutNow, rhs: ProtoRaftTimeoutNow) -> Bool {
+  package static func areEqual(lhs: ProtoRaftTimeoutNow, rhs: ProtoRaftTimeoutNow) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRaftMark: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftMark: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftMark"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}index\0\u{1}term\0\u{1}membership\0")
 
@@ -1030,7 +1030,7 @@ nonisolated extension ProtoRaftMark: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftMark, rhs: ProtoRaftMark) -> Bool {
+  package static func areEqual(lhs: ProtoRaftMark, rhs: ProtoRaftMark) -> Bool {
     if lhs.index != rhs.index {return false}
     if lhs.term != rhs.term {return false}
     if lhs._membership != rhs._membership {return false}
@@ -1039,7 +1039,7 @@ nonisolated extension ProtoRaftMark: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoRaftSnapshot: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftSnapshot: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftSnapshot"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}term\0\u{1}mark\0\u{1}size\0\u{1}checksum\0\u{1}offset\0")
 
@@ -1086,7 +1086,7 @@ nonisolated extension ProtoRaftSnapshot: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftSnapshot, rhs: ProtoRaftSnapshot) -> Bool {
+  package static func areEqual(lhs: ProtoRaftSnapshot, rhs: ProtoRaftSnapshot) -> Bool {
     if lhs.range != rhs.range {return false}
     if lhs.term != rhs.term {return false}
     if lhs._mark != rhs._mark {return false}
@@ -1098,7 +1098,7 @@ nonisolated extension ProtoRaftSnapshot: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoRaftSnapshotReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftSnapshotReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftSnapshotReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}offset\0")
 
@@ -1121,14 +1121,14 @@ nonisolated extension ProtoRaftSnapshotReply: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftSnapshotReply, rhs: ProtoRaftSnapshotReply) -> Bool {
+  package static func areEqual(lhs: ProtoRaftSnapshotReply, rhs: ProtoRaftSnapshotReply) -> Bool {
     if lhs.offset != rhs.offset {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRaftNote: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaftNote: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaftNote"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}term\0\u{1}membership\0")
 
@@ -1159,7 +1159,7 @@ nonisolated extension ProtoRaftNote: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaftNote, rhs: ProtoRaftNote) -> Bool {
+  package static func areEqual(lhs: ProtoRaftNote, rhs: ProtoRaftNote) -> Bool {
     if lhs.term != rhs.term {return false}
     if lhs._membership != rhs._membership {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}

@@ -3080,7 +3080,7 @@ nonisolated extension ProtoCatalogueFailure: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0CATALOGUE_FAILURE_NONE\0\u{1}CATALOGUE_FAILURE_NO_SUCH_BUCKET\0\u{1}CATALOGUE_FAILURE_NO_SUCH_KEY\0\u{1}CATALOGUE_FAILURE_NO_SUCH_UPLOAD\0\u{1}CATALOGUE_FAILURE_PRECONDITION_FAILED\0\u{1}CATALOGUE_FAILURE_INVALID_PART\0\u{1}CATALOGUE_FAILURE_INVALID_PART_ORDER\0\u{1}CATALOGUE_FAILURE_ENTITY_TOO_SMALL\0\u{1}CATALOGUE_FAILURE_BUCKET_NOT_EMPTY\0\u{1}CATALOGUE_FAILURE_BUCKET_ALREADY_EXISTS\0\u{1}CATALOGUE_FAILURE_NO_SUCH_ACCESS_KEY\0\u{1}CATALOGUE_FAILURE_STALE_EPOCH\0\u{1}CATALOGUE_FAILURE_INVALID_COMMAND\0\u{1}CATALOGUE_FAILURE_NO_SUCH_NODE\0\u{1}CATALOGUE_FAILURE_DUPLICATE_NODE_LABEL\0\u{1}CATALOGUE_FAILURE_TOO_MANY\0\u{1}CATALOGUE_FAILURE_CHUNK_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_JOIN_TOKEN\0\u{1}CATALOGUE_FAILURE_COMMAND_TOO_OLD\0\u{1}CATALOGUE_FAILURE_NO_SUCH_USER\0\u{1}CATALOGUE_FAILURE_QUOTA_EXCEEDED\0\u{1}CATALOGUE_FAILURE_NO_SUCH_VERSION\0\u{1}CATALOGUE_FAILURE_IS_DELETE_MARKER\0\u{1}CATALOGUE_FAILURE_OBJECT_LOCKED\0\u{1}CATALOGUE_FAILURE_LOCK_NOT_ENABLED\0\u{1}CATALOGUE_FAILURE_INVALID_BUCKET_STATE\0\u{1}CATALOGUE_FAILURE_VERSION_CHANGED\0\u{1}CATALOGUE_FAILURE_NEEDS_NEW_VERSION\0\u{1}CATALOGUE_FAILURE_CLOCK_AHEAD\0\u{1}CATALOGUE_FAILURE_OVERRIDDEN\0\u{1}CATALOGUE_FAILURE_NO_SUCH_CONSUMER\0\u{1}CATALOGUE_FAILURE_REPLICA_REFUSED\0")
 }
 
-nonisolated extension ProtoPrecondition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPrecondition: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Precondition"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}if_match\0\u{3}if_none_match_any\0\u{3}if_none_match\0\u{1}expected\0")
 
@@ -3119,7 +3119,7 @@ nonisolated extension ProtoPrecondition: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPrecondition, rhs: ProtoPrecondition) -> Bool {
+  package static func areEqual(lhs: ProtoPrecondition, rhs: ProtoPrecondition) -> Bool {
     if lhs.ifMatch != rhs.ifMatch {return false}
     if lhs.ifNoneMatchAny != rhs.ifNoneMatchAny {return false}
     if lhs.ifNoneMatch != rhs.ifNoneMatch {return false}
@@ -3129,7 +3129,7 @@ nonisolated extension ProtoPrecondition: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoMissingCopy: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMissingCopy: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MissingCopy"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunk\0\u{1}node\0")
 
@@ -3156,7 +3156,7 @@ nonisolated extension ProtoMissingCopy: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMissingCopy, rhs: ProtoMissingCopy) -> Bool {
+  package static func areEqual(lhs: ProtoMissingCopy, rhs: ProtoMissingCopy) -> Bool {
     if lhs.chunk != rhs.chunk {return false}
     if lhs.node != rhs.node {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -3164,7 +3164,7 @@ nonisolated extension ProtoMissingCopy: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoPutObject: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPutObject: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PutObject"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}head\0\u{1}body\0\u{1}precondition\0\u{1}missing\0\u{1}tags\0")
 
@@ -3255,7 +3255,7 @@ nonisolated extension ProtoPutObject: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPutObject, rhs: ProtoPutObject) -> Bool {
+  package static func areEqual(lhs: ProtoPutObject, rhs: ProtoPutObject) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -3276,7 +3276,7 @@ nonisolated extension ProtoPutObject: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoDeleteObjects: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeleteObjects: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteObjects"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}keys\0\u{1}precondition\0")
 
@@ -3311,7 +3311,7 @@ nonisolated extension ProtoDeleteObjects: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeleteObjects, rhs: ProtoDeleteObjects) -> Bool {
+  package static func areEqual(lhs: ProtoDeleteObjects, rhs: ProtoDeleteObjects) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.keys != rhs.keys {return false}
     if lhs._precondition != rhs._precondition {return false}
@@ -3320,7 +3320,7 @@ nonisolated extension ProtoDeleteObjects: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoCreateUpload: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCreateUpload: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CreateUpload"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}upload\0")
 
@@ -3351,7 +3351,7 @@ nonisolated extension ProtoCreateUpload: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCreateUpload, rhs: ProtoCreateUpload) -> Bool {
+  package static func areEqual(lhs: ProtoCreateUpload, rhs: ProtoCreateUpload) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs._upload != rhs._upload {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -3359,7 +3359,7 @@ nonisolated extension ProtoCreateUpload: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoPutPart: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPutPart: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PutPart"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}upload\0\u{1}part\0\u{1}missing\0")
 
@@ -3402,7 +3402,7 @@ nonisolated extension ProtoPutPart: SwiftProtobuf.Message, SwiftProtobuf._Messag
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPutPart, rhs: ProtoPutPart) -> Bool {
+  package static func areEqual(lhs: ProtoPutPart, rhs: ProtoPutPart) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.key != rhs.key {return false}
     if lhs.upload != rhs.upload {return false}
@@ -3413,7 +3413,7 @@ nonisolated extension ProtoPutPart: SwiftProtobuf.Message, SwiftProtobuf._Messag
   }
 }
 
-nonisolated extension ProtoCompletedPart: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCompletedPart: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CompletedPart"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{1}etag\0\u{1}checksum\0")
 
@@ -3444,7 +3444,7 @@ nonisolated extension ProtoCompletedPart: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCompletedPart, rhs: ProtoCompletedPart) -> Bool {
+  package static func areEqual(lhs: ProtoCompletedPart, rhs: ProtoCompletedPart) -> Bool {
     if lhs.number != rhs.number {return false}
     if lhs.etag != rhs.etag {return false}
     if lhs.checksum != rhs.checksum {return false}
@@ -3453,7 +3453,7 @@ nonisolated extension ProtoCompletedPart: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoCompleteUpload: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCompleteUpload: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CompleteUpload"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}upload\0\u{1}parts\0\u{1}head\0\u{1}precondition\0\u{1}tags\0")
 
@@ -3544,7 +3544,7 @@ nonisolated extension ProtoCompleteUpload: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCompleteUpload, rhs: ProtoCompleteUpload) -> Bool {
+  package static func areEqual(lhs: ProtoCompleteUpload, rhs: ProtoCompleteUpload) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -3565,7 +3565,7 @@ nonisolated extension ProtoCompleteUpload: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoImportVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoImportVersion: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ImportVersion"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}migration\0\u{1}key\0\u{1}action\0\u{1}head\0\u{3}if_revision\0\u{1}tags\0\u{1}body\0\u{1}parts\0\u{1}missing\0")
 
@@ -3674,7 +3674,7 @@ nonisolated extension ProtoImportVersion: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoImportVersion, rhs: ProtoImportVersion) -> Bool {
+  package static func areEqual(lhs: ProtoImportVersion, rhs: ProtoImportVersion) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -3702,7 +3702,7 @@ nonisolated extension ProtoImportVersion.Action: SwiftProtobuf._ProtoNameProvidi
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ACTION_UNKNOWN\0\u{1}ACTION_PUT\0\u{1}ACTION_MARKER\0\u{1}ACTION_UPDATE\0\u{1}ACTION_MOVE\0\u{1}ACTION_REMOVE\0")
 }
 
-nonisolated extension ProtoStoreReplica: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoStoreReplica: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".StoreReplica"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{1}sequence\0\u{3}bypasses_governance\0\u{3}reports_deletion\0")
 
@@ -3741,7 +3741,7 @@ nonisolated extension ProtoStoreReplica: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoStoreReplica, rhs: ProtoStoreReplica) -> Bool {
+  package static func areEqual(lhs: ProtoStoreReplica, rhs: ProtoStoreReplica) -> Bool {
     if lhs._version != rhs._version {return false}
     if lhs.sequence != rhs.sequence {return false}
     if lhs.bypassesGovernance != rhs.bypassesGovernance {return false}
@@ -3751,7 +3751,7 @@ nonisolated extension ProtoStoreReplica: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoCommitCopy: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCommitCopy: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CommitCopy"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}step\0\u{1}parts\0\u{1}missing\0")
 
@@ -3790,7 +3790,7 @@ nonisolated extension ProtoCommitCopy: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCommitCopy, rhs: ProtoCommitCopy) -> Bool {
+  package static func areEqual(lhs: ProtoCommitCopy, rhs: ProtoCommitCopy) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs._step != rhs._step {return false}
     if lhs.parts != rhs.parts {return false}
@@ -3800,7 +3800,7 @@ nonisolated extension ProtoCommitCopy: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoAbortUpload: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoAbortUpload: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AbortUpload"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}upload\0")
 
@@ -3831,7 +3831,7 @@ nonisolated extension ProtoAbortUpload: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoAbortUpload, rhs: ProtoAbortUpload) -> Bool {
+  package static func areEqual(lhs: ProtoAbortUpload, rhs: ProtoAbortUpload) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.key != rhs.key {return false}
     if lhs.upload != rhs.upload {return false}
@@ -3840,7 +3840,7 @@ nonisolated extension ProtoAbortUpload: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoFenceBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoFenceBucket: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FenceBucket"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}deleted\0")
 
@@ -3871,7 +3871,7 @@ nonisolated extension ProtoFenceBucket: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFenceBucket, rhs: ProtoFenceBucket) -> Bool {
+  package static func areEqual(lhs: ProtoFenceBucket, rhs: ProtoFenceBucket) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs._deleted != rhs._deleted {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -3879,7 +3879,7 @@ nonisolated extension ProtoFenceBucket: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoConfirmFence: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConfirmFence: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConfirmFence"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0")
 
@@ -3902,14 +3902,14 @@ nonisolated extension ProtoConfirmFence: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConfirmFence, rhs: ProtoConfirmFence) -> Bool {
+  package static func areEqual(lhs: ProtoConfirmFence, rhs: ProtoConfirmFence) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoGarbageDone: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGarbageDone: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GarbageDone"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}rows\0")
 
@@ -3932,14 +3932,14 @@ nonisolated extension ProtoGarbageDone: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGarbageDone, rhs: ProtoGarbageDone) -> Bool {
+  package static func areEqual(lhs: ProtoGarbageDone, rhs: ProtoGarbageDone) -> Bool {
     if lhs.rows != rhs.rows {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoGarbagePartsDone: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGarbagePartsDone: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GarbagePartsDone"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}row\0\u{3}up_to_part\0")
 
@@ -3966,7 +3966,7 @@ nonisolated extension ProtoGarbagePartsDone: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGarbagePartsDone, rhs: ProtoGarbagePartsDone) -> Bool {
+  package static func areEqual(lhs: ProtoGarbagePartsDone, rhs: ProtoGarbagePartsDone) -> Bool {
     if lhs.row != rhs.row {return false}
     if lhs.upToPart != rhs.upToPart {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -3974,7 +3974,7 @@ nonisolated extension ProtoGarbagePartsDone: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoRepairDone: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRepairDone: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RepairDone"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}rows\0")
 
@@ -3997,14 +3997,14 @@ nonisolated extension ProtoRepairDone: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRepairDone, rhs: ProtoRepairDone) -> Bool {
+  package static func areEqual(lhs: ProtoRepairDone, rhs: ProtoRepairDone) -> Bool {
     if lhs.rows != rhs.rows {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRaiseSweepFence: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaiseSweepFence: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaiseSweepFence"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}before_s\0")
 
@@ -4027,14 +4027,14 @@ nonisolated extension ProtoRaiseSweepFence: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaiseSweepFence, rhs: ProtoRaiseSweepFence) -> Bool {
+  package static func areEqual(lhs: ProtoRaiseSweepFence, rhs: ProtoRaiseSweepFence) -> Bool {
     if lhs.beforeS != rhs.beforeS {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoReplaceHead: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReplaceHead: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReplaceHead"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{3}if_etag\0\u{3}if_modified_ms\0\u{3}modified_ms\0\u{1}headers\0\u{3}user_metadata\0\u{1}access\0\u{1}tags\0\u{1}expected\0")
 
@@ -4143,7 +4143,7 @@ nonisolated extension ProtoReplaceHead: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReplaceHead, rhs: ProtoReplaceHead) -> Bool {
+  package static func areEqual(lhs: ProtoReplaceHead, rhs: ProtoReplaceHead) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -4167,7 +4167,7 @@ nonisolated extension ProtoReplaceHead: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoSetObjectAccess: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetObjectAccess: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetObjectAccess"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{3}if_etag\0\u{3}if_modified_ms\0\u{3}if_access\0\u{1}access\0\u{1}version\0\u{1}expected\0")
 
@@ -4264,7 +4264,7 @@ nonisolated extension ProtoSetObjectAccess: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetObjectAccess, rhs: ProtoSetObjectAccess) -> Bool {
+  package static func areEqual(lhs: ProtoSetObjectAccess, rhs: ProtoSetObjectAccess) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -4286,7 +4286,7 @@ nonisolated extension ProtoSetObjectAccess: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoRaiseFeatureVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaiseFeatureVersion: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaiseFeatureVersion"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}undo_window_ms\0")
 
@@ -4313,7 +4313,7 @@ nonisolated extension ProtoRaiseFeatureVersion: SwiftProtobuf.Message, SwiftProt
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaiseFeatureVersion, rhs: ProtoRaiseFeatureVersion) -> Bool {
+  package static func areEqual(lhs: ProtoRaiseFeatureVersion, rhs: ProtoRaiseFeatureVersion) -> Bool {
     if lhs.version != rhs.version {return false}
     if lhs.undoWindowMs != rhs.undoWindowMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -4321,7 +4321,7 @@ nonisolated extension ProtoRaiseFeatureVersion: SwiftProtobuf.Message, SwiftProt
   }
 }
 
-nonisolated extension ProtoPinGarbage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPinGarbage: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PinGarbage"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backup\0")
 
@@ -4344,14 +4344,14 @@ nonisolated extension ProtoPinGarbage: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPinGarbage, rhs: ProtoPinGarbage) -> Bool {
+  package static func areEqual(lhs: ProtoPinGarbage, rhs: ProtoPinGarbage) -> Bool {
     if lhs.backup != rhs.backup {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoUnpinGarbage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoUnpinGarbage: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".UnpinGarbage"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backup\0")
 
@@ -4374,14 +4374,14 @@ nonisolated extension ProtoUnpinGarbage: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoUnpinGarbage, rhs: ProtoUnpinGarbage) -> Bool {
+  package static func areEqual(lhs: ProtoUnpinGarbage, rhs: ProtoUnpinGarbage) -> Bool {
     if lhs.backup != rhs.backup {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoQuota: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoQuota: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Quota"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bytes\0\u{1}objects\0")
 
@@ -4412,7 +4412,7 @@ nonisolated extension ProtoQuota: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoQuota, rhs: ProtoQuota) -> Bool {
+  package static func areEqual(lhs: ProtoQuota, rhs: ProtoQuota) -> Bool {
     if lhs._bytes != rhs._bytes {return false}
     if lhs._objects != rhs._objects {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -4420,7 +4420,7 @@ nonisolated extension ProtoQuota: SwiftProtobuf.Message, SwiftProtobuf._MessageI
   }
 }
 
-nonisolated extension ProtoSetQuota: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetQuota: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetQuota"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}quota\0")
 
@@ -4451,7 +4451,7 @@ nonisolated extension ProtoSetQuota: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetQuota, rhs: ProtoSetQuota) -> Bool {
+  package static func areEqual(lhs: ProtoSetQuota, rhs: ProtoSetQuota) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs._quota != rhs._quota {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -4459,7 +4459,7 @@ nonisolated extension ProtoSetQuota: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoCountUsage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCountUsage: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CountUsage"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}limit\0")
 
@@ -4482,14 +4482,14 @@ nonisolated extension ProtoCountUsage: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCountUsage, rhs: ProtoCountUsage) -> Bool {
+  package static func areEqual(lhs: ProtoCountUsage, rhs: ProtoCountUsage) -> Bool {
     if lhs.limit != rhs.limit {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeCommand"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{3}put_object\0\u{3}delete_objects\0\u{3}create_upload\0\u{3}put_part\0\u{3}complete_upload\0\u{3}abort_upload\0\u{3}fence_bucket\0\u{3}confirm_fence\0\u{3}garbage_done\0\u{3}garbage_parts_done\0\u{3}repair_done\0\u{3}raise_sweep_fence\0\u{3}replace_head\0\u{3}raise_feature_version\0\u{3}pin_garbage\0\u{3}unpin_garbage\0\u{3}digest_span\0\u{3}record_findings\0\u{3}finish_census\0\u{3}set_object_access\0\u{3}set_quota\0\u{3}count_usage\0\u{3}set_versioning\0\u{3}set_object_lock\0\u{3}delete_versions\0\u{3}update_version\0\u{3}expire_versions\0\u{3}leader_time_ms\0\u{3}postdated_ms\0\u{1}requester\0\u{4}\u{12}set_conversion_policy\0\u{3}swap_chunk\0\u{3}advance_conversion\0\u{3}begin_import\0\u{3}end_import\0\u{3}import_version\0\u{3}set_consumers\0\u{3}put_watch\0\u{3}set_queue_limit\0\u{3}ack_changes\0\u{3}control_consumer\0\u{3}store_replica\0\u{4}\u{3}restore_bucket\0\u{4}\u{6}adopt_versions\0\u{3}save_census\0\u{4}\u{9}change_history\0\u{3}apply_undo\0\u{3}commit_copy\0")
 
@@ -5341,7 +5341,7 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRangeCommand, rhs: ProtoRangeCommand) -> Bool {
+  package static func areEqual(lhs: ProtoRangeCommand, rhs: ProtoRangeCommand) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -5361,7 +5361,7 @@ nonisolated extension ProtoRangeCommand: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoDeleteOutcome: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeleteOutcome: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteOutcome"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}version\0\u{3}is_marker\0\u{3}is_removed\0\u{3}removed_bytes\0")
 
@@ -5400,7 +5400,7 @@ nonisolated extension ProtoDeleteOutcome: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeleteOutcome, rhs: ProtoDeleteOutcome) -> Bool {
+  package static func areEqual(lhs: ProtoDeleteOutcome, rhs: ProtoDeleteOutcome) -> Bool {
     if lhs.failure != rhs.failure {return false}
     if lhs.version != rhs.version {return false}
     if lhs.isMarker != rhs.isMarker {return false}
@@ -5411,7 +5411,7 @@ nonisolated extension ProtoDeleteOutcome: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeResult"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}head\0\u{3}deleted_count\0\u{3}forgotten_before_ms\0\u{1}findings\0\u{1}versioning\0\u{1}version\0\u{3}default_retention\0\u{1}outcomes\0\u{1}marker\0\u{3}null_sequence\0\u{3}is_lock_enabled\0\u{3}future_fence_s\0\u{2}\u{1a}restore\0\u{1}purged\0\u{3}part_number\0\u{3}is_never_versioned\0")
 
@@ -5568,7 +5568,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRangeResult, rhs: ProtoRangeResult) -> Bool {
+  package static func areEqual(lhs: ProtoRangeResult, rhs: ProtoRangeResult) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -5600,7 +5600,7 @@ nonisolated extension ProtoRangeResult: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoGetObject: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetObject: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetObject"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{3}with_body\0\u{1}version\0\u{3}with_tags\0")
 
@@ -5643,7 +5643,7 @@ nonisolated extension ProtoGetObject: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetObject, rhs: ProtoGetObject) -> Bool {
+  package static func areEqual(lhs: ProtoGetObject, rhs: ProtoGetObject) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.key != rhs.key {return false}
     if lhs.withBody != rhs.withBody {return false}
@@ -5654,7 +5654,7 @@ nonisolated extension ProtoGetObject: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoObjectFound: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoObjectFound: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ObjectFound"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}head\0\u{1}body\0\u{1}tags\0\u{3}noncurrent_ms\0\u{1}key\0")
 
@@ -5697,7 +5697,7 @@ nonisolated extension ProtoObjectFound: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoObjectFound, rhs: ProtoObjectFound) -> Bool {
+  package static func areEqual(lhs: ProtoObjectFound, rhs: ProtoObjectFound) -> Bool {
     if lhs._head != rhs._head {return false}
     if lhs._body != rhs._body {return false}
     if lhs._tags != rhs._tags {return false}
@@ -5708,7 +5708,7 @@ nonisolated extension ProtoObjectFound: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoListObjects: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListObjects: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListObjects"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}delimiter\0\u{1}after\0\u{1}limit\0\u{3}with_owners\0")
 
@@ -5751,7 +5751,7 @@ nonisolated extension ProtoListObjects: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListObjects, rhs: ProtoListObjects) -> Bool {
+  package static func areEqual(lhs: ProtoListObjects, rhs: ProtoListObjects) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.prefix != rhs.prefix {return false}
     if lhs.delimiter != rhs.delimiter {return false}
@@ -5763,7 +5763,7 @@ nonisolated extension ProtoListObjects: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoListedObject: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListedObject: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListedObject"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{3}checksum_algorithm\0\u{3}checksum_is_composite\0\u{1}owner\0\u{3}storage_class\0")
 
@@ -5814,7 +5814,7 @@ nonisolated extension ProtoListedObject: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListedObject, rhs: ProtoListedObject) -> Bool {
+  package static func areEqual(lhs: ProtoListedObject, rhs: ProtoListedObject) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.size != rhs.size {return false}
     if lhs.etag != rhs.etag {return false}
@@ -5828,7 +5828,7 @@ nonisolated extension ProtoListedObject: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoObjectList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoObjectList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ObjectList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}objects\0\u{3}common_prefixes\0\u{3}is_truncated\0\u{3}next_after\0")
 
@@ -5863,7 +5863,7 @@ nonisolated extension ProtoObjectList: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoObjectList, rhs: ProtoObjectList) -> Bool {
+  package static func areEqual(lhs: ProtoObjectList, rhs: ProtoObjectList) -> Bool {
     if lhs.objects != rhs.objects {return false}
     if lhs.commonPrefixes != rhs.commonPrefixes {return false}
     if lhs.isTruncated != rhs.isTruncated {return false}
@@ -5873,7 +5873,7 @@ nonisolated extension ProtoObjectList: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoGetUpload: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetUpload: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetUpload"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}upload\0")
 
@@ -5904,7 +5904,7 @@ nonisolated extension ProtoGetUpload: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetUpload, rhs: ProtoGetUpload) -> Bool {
+  package static func areEqual(lhs: ProtoGetUpload, rhs: ProtoGetUpload) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.key != rhs.key {return false}
     if lhs.upload != rhs.upload {return false}
@@ -5913,7 +5913,7 @@ nonisolated extension ProtoGetUpload: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoListParts: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListParts: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListParts"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}upload\0\u{3}after_number\0\u{1}limit\0\u{3}with_bodies\0")
 
@@ -5956,7 +5956,7 @@ nonisolated extension ProtoListParts: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListParts, rhs: ProtoListParts) -> Bool {
+  package static func areEqual(lhs: ProtoListParts, rhs: ProtoListParts) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.key != rhs.key {return false}
     if lhs.upload != rhs.upload {return false}
@@ -5968,7 +5968,7 @@ nonisolated extension ProtoListParts: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoPartList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPartList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PartList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}upload\0\u{1}parts\0\u{3}is_truncated\0")
 
@@ -6003,7 +6003,7 @@ nonisolated extension ProtoPartList: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPartList, rhs: ProtoPartList) -> Bool {
+  package static func areEqual(lhs: ProtoPartList, rhs: ProtoPartList) -> Bool {
     if lhs._upload != rhs._upload {return false}
     if lhs.parts != rhs.parts {return false}
     if lhs.isTruncated != rhs.isTruncated {return false}
@@ -6012,7 +6012,7 @@ nonisolated extension ProtoPartList: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoReadParts: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReadParts: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReadParts"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}upload\0\u{1}offset\0\u{1}limit\0")
 
@@ -6047,7 +6047,7 @@ nonisolated extension ProtoReadParts: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReadParts, rhs: ProtoReadParts) -> Bool {
+  package static func areEqual(lhs: ProtoReadParts, rhs: ProtoReadParts) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.upload != rhs.upload {return false}
     if lhs.offset != rhs.offset {return false}
@@ -6057,7 +6057,7 @@ nonisolated extension ProtoReadParts: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoListUploads: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListUploads: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListUploads"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}delimiter\0\u{3}after_key\0\u{3}after_upload\0\u{1}limit\0\u{3}lists_imports\0")
 
@@ -6104,7 +6104,7 @@ nonisolated extension ProtoListUploads: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListUploads, rhs: ProtoListUploads) -> Bool {
+  package static func areEqual(lhs: ProtoListUploads, rhs: ProtoListUploads) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.prefix != rhs.prefix {return false}
     if lhs.delimiter != rhs.delimiter {return false}
@@ -6117,7 +6117,7 @@ nonisolated extension ProtoListUploads: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoUploadList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoUploadList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".UploadList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}uploads\0\u{3}common_prefixes\0\u{3}is_truncated\0\u{3}next_after_key\0\u{3}next_after_upload\0")
 
@@ -6156,7 +6156,7 @@ nonisolated extension ProtoUploadList: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoUploadList, rhs: ProtoUploadList) -> Bool {
+  package static func areEqual(lhs: ProtoUploadList, rhs: ProtoUploadList) -> Bool {
     if lhs.uploads != rhs.uploads {return false}
     if lhs.commonPrefixes != rhs.commonPrefixes {return false}
     if lhs.isTruncated != rhs.isTruncated {return false}
@@ -6167,7 +6167,7 @@ nonisolated extension ProtoUploadList: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoListGarbage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListGarbage: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListGarbage"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{4}\u{2}after_row\0\u{1}limit\0\u{3}known_row\0\u{c}\u{1}\u{1}")
 
@@ -6198,7 +6198,7 @@ nonisolated extension ProtoListGarbage: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListGarbage, rhs: ProtoListGarbage) -> Bool {
+  package static func areEqual(lhs: ProtoListGarbage, rhs: ProtoListGarbage) -> Bool {
     if lhs.afterRow != rhs.afterRow {return false}
     if lhs.limit != rhs.limit {return false}
     if lhs.knownRow != rhs.knownRow {return false}
@@ -6207,7 +6207,7 @@ nonisolated extension ProtoListGarbage: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoGarbageRow: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGarbageRow: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GarbageRow"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}row\0\u{3}queued_ms\0\u{1}chunks\0\u{1}upload\0\u{3}up_to_part\0\u{3}is_last_batch\0")
 
@@ -6250,7 +6250,7 @@ nonisolated extension ProtoGarbageRow: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGarbageRow, rhs: ProtoGarbageRow) -> Bool {
+  package static func areEqual(lhs: ProtoGarbageRow, rhs: ProtoGarbageRow) -> Bool {
     if lhs.row != rhs.row {return false}
     if lhs.queuedMs != rhs.queuedMs {return false}
     if lhs.chunks != rhs.chunks {return false}
@@ -6262,7 +6262,7 @@ nonisolated extension ProtoGarbageRow: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoGarbageList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGarbageList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GarbageList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}rows\0\u{3}newest_row\0\u{3}fence_s\0")
 
@@ -6293,7 +6293,7 @@ nonisolated extension ProtoGarbageList: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGarbageList, rhs: ProtoGarbageList) -> Bool {
+  package static func areEqual(lhs: ProtoGarbageList, rhs: ProtoGarbageList) -> Bool {
     if lhs.rows != rhs.rows {return false}
     if lhs.newestRow != rhs.newestRow {return false}
     if lhs.fenceS != rhs.fenceS {return false}
@@ -6302,7 +6302,7 @@ nonisolated extension ProtoGarbageList: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoListRepairs: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListRepairs: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListRepairs"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}after_row\0\u{1}limit\0")
 
@@ -6329,7 +6329,7 @@ nonisolated extension ProtoListRepairs: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListRepairs, rhs: ProtoListRepairs) -> Bool {
+  package static func areEqual(lhs: ProtoListRepairs, rhs: ProtoListRepairs) -> Bool {
     if lhs.afterRow != rhs.afterRow {return false}
     if lhs.limit != rhs.limit {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -6337,7 +6337,7 @@ nonisolated extension ProtoListRepairs: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoRepairRow: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRepairRow: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RepairRow"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}row\0\u{1}chunk\0\u{1}node\0\u{3}is_unreferenced\0")
 
@@ -6372,7 +6372,7 @@ nonisolated extension ProtoRepairRow: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRepairRow, rhs: ProtoRepairRow) -> Bool {
+  package static func areEqual(lhs: ProtoRepairRow, rhs: ProtoRepairRow) -> Bool {
     if lhs.row != rhs.row {return false}
     if lhs.chunk != rhs.chunk {return false}
     if lhs.node != rhs.node {return false}
@@ -6382,7 +6382,7 @@ nonisolated extension ProtoRepairRow: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoRepairList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRepairList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RepairList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}rows\0")
 
@@ -6405,14 +6405,14 @@ nonisolated extension ProtoRepairList: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRepairList, rhs: ProtoRepairList) -> Bool {
+  package static func areEqual(lhs: ProtoRepairList, rhs: ProtoRepairList) -> Bool {
     if lhs.rows != rhs.rows {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoListFences: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListFences: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListFences"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}limit\0")
 
@@ -6435,14 +6435,14 @@ nonisolated extension ProtoListFences: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListFences, rhs: ProtoListFences) -> Bool {
+  package static func areEqual(lhs: ProtoListFences, rhs: ProtoListFences) -> Bool {
     if lhs.limit != rhs.limit {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoFenceList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoFenceList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FenceList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}buckets\0")
 
@@ -6465,14 +6465,14 @@ nonisolated extension ProtoFenceList: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFenceList, rhs: ProtoFenceList) -> Bool {
+  package static func areEqual(lhs: ProtoFenceList, rhs: ProtoFenceList) -> Bool {
     if lhs.buckets != rhs.buckets {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoFindUnreferenced: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoFindUnreferenced: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FindUnreferenced"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}chunks\0\u{3}ignores_fence\0")
 
@@ -6499,7 +6499,7 @@ nonisolated extension ProtoFindUnreferenced: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFindUnreferenced, rhs: ProtoFindUnreferenced) -> Bool {
+  package static func areEqual(lhs: ProtoFindUnreferenced, rhs: ProtoFindUnreferenced) -> Bool {
     if lhs.chunks != rhs.chunks {return false}
     if lhs.ignoresFence != rhs.ignoresFence {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -6507,7 +6507,7 @@ nonisolated extension ProtoFindUnreferenced: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoUnreferencedChunks: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoUnreferencedChunks: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".UnreferencedChunks"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}fence_s\0\u{1}chunks\0")
 
@@ -6534,7 +6534,7 @@ nonisolated extension ProtoUnreferencedChunks: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoUnreferencedChunks, rhs: ProtoUnreferencedChunks) -> Bool {
+  package static func areEqual(lhs: ProtoUnreferencedChunks, rhs: ProtoUnreferencedChunks) -> Bool {
     if lhs.fenceS != rhs.fenceS {return false}
     if lhs.chunks != rhs.chunks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -6542,7 +6542,7 @@ nonisolated extension ProtoUnreferencedChunks: SwiftProtobuf.Message, SwiftProto
   }
 }
 
-nonisolated extension ProtoListStaleUploads: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListStaleUploads: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListStaleUploads"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}idle_since_ms\0\u{1}after\0\u{1}limit\0")
 
@@ -6577,7 +6577,7 @@ nonisolated extension ProtoListStaleUploads: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListStaleUploads, rhs: ProtoListStaleUploads) -> Bool {
+  package static func areEqual(lhs: ProtoListStaleUploads, rhs: ProtoListStaleUploads) -> Bool {
     if lhs.idleSinceMs != rhs.idleSinceMs {return false}
     if lhs._after != rhs._after {return false}
     if lhs.limit != rhs.limit {return false}
@@ -6586,7 +6586,7 @@ nonisolated extension ProtoListStaleUploads: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoStaleUploadList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoStaleUploadList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".StaleUploadList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}uploads\0\u{1}last\0\u{3}fence_s\0")
 
@@ -6621,7 +6621,7 @@ nonisolated extension ProtoStaleUploadList: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoStaleUploadList, rhs: ProtoStaleUploadList) -> Bool {
+  package static func areEqual(lhs: ProtoStaleUploadList, rhs: ProtoStaleUploadList) -> Bool {
     if lhs.uploads != rhs.uploads {return false}
     if lhs._last != rhs._last {return false}
     if lhs.fenceS != rhs.fenceS {return false}
@@ -6630,7 +6630,7 @@ nonisolated extension ProtoStaleUploadList: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoRangeUsage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRangeUsage: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeUsage"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -6643,13 +6643,13 @@ nonisolated extension ProtoRangeUsage: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRangeUsage, rhs: ProtoRangeUsage) -> Bool {
+  package static func areEqual(lhs: ProtoRangeUsage, rhs: ProtoRangeUsage) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRangeUsageFound: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRangeUsageFound: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeUsageFound"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}object_count\0\u{3}object_bytes\0\u{3}upload_count\0\u{3}garbage_count\0\u{3}repair_count\0\u{3}is_counting\0\u{3}sweep_fence_s\0")
 
@@ -6696,7 +6696,7 @@ nonisolated extension ProtoRangeUsageFound: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRangeUsageFound, rhs: ProtoRangeUsageFound) -> Bool {
+  package static func areEqual(lhs: ProtoRangeUsageFound, rhs: ProtoRangeUsageFound) -> Bool {
     if lhs.objectCount != rhs.objectCount {return false}
     if lhs.objectBytes != rhs.objectBytes {return false}
     if lhs.uploadCount != rhs.uploadCount {return false}
@@ -6709,7 +6709,7 @@ nonisolated extension ProtoRangeUsageFound: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoGetBucketUsage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetBucketUsage: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetBucketUsage"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}buckets\0")
 
@@ -6732,14 +6732,14 @@ nonisolated extension ProtoGetBucketUsage: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetBucketUsage, rhs: ProtoGetBucketUsage) -> Bool {
+  package static func areEqual(lhs: ProtoGetBucketUsage, rhs: ProtoGetBucketUsage) -> Bool {
     if lhs.buckets != rhs.buckets {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoBucketUsage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBucketUsage: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BucketUsage"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{3}object_count\0\u{3}object_bytes\0\u{3}upload_count\0\u{3}upload_bytes\0\u{1}quota\0\u{3}is_counting\0\u{3}noncurrent_count\0\u{3}noncurrent_bytes\0\u{3}marker_count\0\u{1}settings\0")
 
@@ -6854,7 +6854,7 @@ nonisolated extension ProtoBucketUsage: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBucketUsage, rhs: ProtoBucketUsage) -> Bool {
+  package static func areEqual(lhs: ProtoBucketUsage, rhs: ProtoBucketUsage) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -6879,7 +6879,7 @@ nonisolated extension ProtoBucketUsage: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoBucketUsageList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBucketUsageList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BucketUsageList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}buckets\0")
 
@@ -6902,14 +6902,14 @@ nonisolated extension ProtoBucketUsageList: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBucketUsageList, rhs: ProtoBucketUsageList) -> Bool {
+  package static func areEqual(lhs: ProtoBucketUsageList, rhs: ProtoBucketUsageList) -> Bool {
     if lhs.buckets != rhs.buckets {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoCheckQuota: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCheckQuota: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CheckQuota"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}upload\0\u{1}part\0\u{1}size\0")
 
@@ -6948,7 +6948,7 @@ nonisolated extension ProtoCheckQuota: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCheckQuota, rhs: ProtoCheckQuota) -> Bool {
+  package static func areEqual(lhs: ProtoCheckQuota, rhs: ProtoCheckQuota) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.key != rhs.key {return false}
     if lhs.upload != rhs.upload {return false}
@@ -6959,7 +6959,7 @@ nonisolated extension ProtoCheckQuota: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoListPins: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListPins: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListPins"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -6972,13 +6972,13 @@ nonisolated extension ProtoListPins: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListPins, rhs: ProtoListPins) -> Bool {
+  package static func areEqual(lhs: ProtoListPins, rhs: ProtoListPins) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoGarbagePin: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGarbagePin: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GarbagePin"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backup\0\u{3}held_bytes\0")
 
@@ -7005,7 +7005,7 @@ nonisolated extension ProtoGarbagePin: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGarbagePin, rhs: ProtoGarbagePin) -> Bool {
+  package static func areEqual(lhs: ProtoGarbagePin, rhs: ProtoGarbagePin) -> Bool {
     if lhs.backup != rhs.backup {return false}
     if lhs.heldBytes != rhs.heldBytes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -7013,7 +7013,7 @@ nonisolated extension ProtoGarbagePin: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoPinList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPinList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PinList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}pins\0")
 
@@ -7036,14 +7036,14 @@ nonisolated extension ProtoPinList: SwiftProtobuf.Message, SwiftProtobuf._Messag
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPinList, rhs: ProtoPinList) -> Bool {
+  package static func areEqual(lhs: ProtoPinList, rhs: ProtoPinList) -> Bool {
     if lhs.pins != rhs.pins {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeQuery"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_object\0\u{3}list_objects\0\u{3}get_upload\0\u{3}list_parts\0\u{3}read_parts\0\u{3}list_uploads\0\u{3}list_garbage\0\u{3}list_repairs\0\u{3}list_fences\0\u{1}usage\0\u{3}find_unreferenced\0\u{3}list_stale_uploads\0\u{3}list_pins\0\u{2}\u{7}walk\0\u{3}get_census\0\u{3}list_damaged\0\u{3}find_queued\0\u{3}get_bucket_usage\0\u{3}check_quota\0\u{3}get_bucket_settings\0\u{3}list_versions\0\u{4}\u{17}get_conversion_queue\0\u{3}walk_conversion\0\u{3}find_overrides\0\u{3}list_changed_keys\0\u{3}list_consumers\0\u{3}read_changes\0\u{3}get_consumer_document\0\u{3}get_replication_item\0\u{4}\u{17}get_history\0\u{3}list_histories\0\u{3}get_history_totals\0\u{3}list_removed\0\u{3}plan_undo\0")
 
@@ -7642,14 +7642,14 @@ nonisolated extension ProtoRangeQuery: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRangeQuery, rhs: ProtoRangeQuery) -> Bool {
+  package static func areEqual(lhs: ProtoRangeQuery, rhs: ProtoRangeQuery) -> Bool {
     if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRangeResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRangeResponse: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeResponse"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}object\0\u{1}objects\0\u{1}upload\0\u{1}parts\0\u{1}uploads\0\u{1}garbage\0\u{1}repairs\0\u{1}fences\0\u{1}usage\0\u{1}unreferenced\0\u{3}stale_uploads\0\u{1}pins\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{1}marker\0\u{1}migration\0\u{2}\u{2}page\0\u{1}census\0\u{1}damaged\0\u{1}queued\0\u{3}bucket_usage\0\u{1}settings\0\u{1}versions\0\u{4}\u{e}growth_bytes\0\u{4}\u{a}conversion_queue\0\u{3}conversion_page\0\u{1}overrides\0\u{3}changed_keys\0\u{1}consumers\0\u{1}changes\0\u{3}consumer_document\0\u{3}replication_item\0\u{2}\u{17}history\0\u{1}histories\0\u{3}history_totals\0\u{1}removed\0\u{3}undo_plan\0")
 
@@ -8293,7 +8293,7 @@ nonisolated extension ProtoRangeResponse: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRangeResponse, rhs: ProtoRangeResponse) -> Bool {
+  package static func areEqual(lhs: ProtoRangeResponse, rhs: ProtoRangeResponse) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0

@@ -96,7 +96,7 @@ package nonisolated struct ProtoReplicaUpload: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoReplica: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReplica: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Replica"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}head\0\u{1}tags\0\u{1}sequence\0\u{3}is_imported\0\u{1}upload\0\u{1}parts\0\u{1}md5\0\u{3}reports_deletion\0")
 
@@ -151,7 +151,7 @@ nonisolated extension ProtoReplica: SwiftProtobuf.Message, SwiftProtobuf._Messag
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReplica, rhs: ProtoReplica) -> Bool {
+  package static func areEqual(lhs: ProtoReplica, rhs: ProtoReplica) -> Bool {
     if lhs._head != rhs._head {return false}
     if lhs._tags != rhs._tags {return false}
     if lhs.sequence != rhs.sequence {return false}
@@ -165,7 +165,7 @@ nonisolated extension ProtoReplica: SwiftProtobuf.Message, SwiftProtobuf._Messag
   }
 }
 
-nonisolated extension ProtoReplicaUpload: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReplicaUpload: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReplicaUpload"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}parts\0")
 
@@ -192,7 +192,7 @@ nonisolated extension ProtoReplicaUpload: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReplicaUpload, rhs: ProtoReplicaUpload) -> Bool {
+  package static func areEqual(lhs: ProtoReplicaUpload, rhs: ProtoReplicaUpload) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.parts != rhs.parts {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}

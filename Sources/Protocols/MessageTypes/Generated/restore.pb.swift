@@ -417,7 +417,7 @@ package nonisolated struct ProtoRestoreBucket: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoRestoredVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRestoredVersion: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredVersion"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}head\0\u{1}tags\0\u{1}body\0\u{1}position\0\u{3}noncurrent_ms\0\u{1}alias\0")
 
@@ -464,7 +464,7 @@ nonisolated extension ProtoRestoredVersion: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRestoredVersion, rhs: ProtoRestoredVersion) -> Bool {
+  package static func areEqual(lhs: ProtoRestoredVersion, rhs: ProtoRestoredVersion) -> Bool {
     if lhs._head != rhs._head {return false}
     if lhs._tags != rhs._tags {return false}
     if lhs._body != rhs._body {return false}
@@ -476,7 +476,7 @@ nonisolated extension ProtoRestoredVersion: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoRestoredChunk: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRestoredChunk: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredChunk"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}lacking\0")
 
@@ -503,7 +503,7 @@ nonisolated extension ProtoRestoredChunk: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRestoredChunk, rhs: ProtoRestoredChunk) -> Bool {
+  package static func areEqual(lhs: ProtoRestoredChunk, rhs: ProtoRestoredChunk) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.lacking != rhs.lacking {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -511,7 +511,7 @@ nonisolated extension ProtoRestoredChunk: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoRestoredChange: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRestoredChange: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredChange"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}overrides_all\0\u{1}overridden\0")
 
@@ -542,7 +542,7 @@ nonisolated extension ProtoRestoredChange: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRestoredChange, rhs: ProtoRestoredChange) -> Bool {
+  package static func areEqual(lhs: ProtoRestoredChange, rhs: ProtoRestoredChange) -> Bool {
     if lhs.overridesAll != rhs.overridesAll {return false}
     if lhs._overridden != rhs._overridden {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -550,7 +550,7 @@ nonisolated extension ProtoRestoredChange: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoRestoredRow: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRestoredRow: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredRow"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{1}upload\0\u{1}part\0\u{3}part_of\0\u{1}incomplete\0\u{1}change\0\u{2}\u{3}deleted\0\u{3}replication_history\0")
 
@@ -693,7 +693,7 @@ nonisolated extension ProtoRestoredRow: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRestoredRow, rhs: ProtoRestoredRow) -> Bool {
+  package static func areEqual(lhs: ProtoRestoredRow, rhs: ProtoRestoredRow) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.kind != rhs.kind {return false}
     if lhs.partOf != rhs.partOf {return false}
@@ -703,7 +703,7 @@ nonisolated extension ProtoRestoredRow: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoRestoredRows: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRestoredRows: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredRows"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}first\0\u{1}rows\0")
 
@@ -730,7 +730,7 @@ nonisolated extension ProtoRestoredRows: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRestoredRows, rhs: ProtoRestoredRows) -> Bool {
+  package static func areEqual(lhs: ProtoRestoredRows, rhs: ProtoRestoredRows) -> Bool {
     if lhs.first != rhs.first {return false}
     if lhs.rows != rhs.rows {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -738,7 +738,7 @@ nonisolated extension ProtoRestoredRows: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoRestoredSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRestoredSettings: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredSettings"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}settings\0\u{3}last_sequence\0\u{3}bytes_max\0\u{3}objects_max\0\u{3}past_migration\0\u{4}\u{a}event_clock\0")
 
@@ -823,7 +823,7 @@ nonisolated extension ProtoRestoredSettings: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRestoredSettings, rhs: ProtoRestoredSettings) -> Bool {
+  package static func areEqual(lhs: ProtoRestoredSettings, rhs: ProtoRestoredSettings) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -843,7 +843,7 @@ nonisolated extension ProtoRestoredSettings: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoRestoreState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRestoreState: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoreState"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}phase\0\u{1}token\0\u{1}rows\0\u{1}settings\0\u{3}takes_changes\0")
 
@@ -886,7 +886,7 @@ nonisolated extension ProtoRestoreState: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRestoreState, rhs: ProtoRestoreState) -> Bool {
+  package static func areEqual(lhs: ProtoRestoreState, rhs: ProtoRestoreState) -> Bool {
     if lhs.phase != rhs.phase {return false}
     if lhs.token != rhs.token {return false}
     if lhs.rows != rhs.rows {return false}
@@ -901,7 +901,7 @@ nonisolated extension ProtoRestoreState.Phase: SwiftProtobuf._ProtoNameProviding
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0PHASE_FILLING\0\u{1}PHASE_FINISHED\0\u{1}PHASE_DISCARDING\0\u{1}PHASE_DISCARDED\0")
 }
 
-nonisolated extension ProtoRestoreBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRestoreBucket: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoreBucket"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}token\0\u{1}open\0\u{1}append\0\u{1}finish\0\u{1}discard\0")
 
@@ -993,7 +993,7 @@ nonisolated extension ProtoRestoreBucket: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRestoreBucket, rhs: ProtoRestoreBucket) -> Bool {
+  package static func areEqual(lhs: ProtoRestoreBucket, rhs: ProtoRestoreBucket) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.token != rhs.token {return false}
     if lhs.step != rhs.step {return false}

@@ -921,7 +921,7 @@ nonisolated extension ProtoRemovalCause: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0REMOVAL_CAUSE_UNKNOWN\0\u{1}REMOVAL_CAUSE_DELETED\0\u{1}REMOVAL_CAUSE_OVERWRITTEN\0\u{1}REMOVAL_CAUSE_VERSION_DELETED\0\u{1}REMOVAL_CAUSE_EXPIRED\0\u{1}REMOVAL_CAUSE_REPLICATED\0\u{1}REMOVAL_CAUSE_REWOUND\0\u{1}REMOVAL_CAUSE_METADATA_REPLACED\0\u{1}REMOVAL_CAUSE_DELETE_MARKER\0")
 }
 
-nonisolated extension ProtoDeletedBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeletedBucket: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeletedBucket"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}owner\0\u{3}created_ms\0\u{3}owner_created_ms\0\u{3}deleted_us\0\u{1}settings\0\u{3}last_sequence\0\u{3}bytes_max\0\u{3}objects_max\0\u{3}ownership_controls\0\u{3}public_access_block\0\u{1}encryption\0\u{3}has_default_ownership\0\u{3}has_default_block\0")
 
@@ -1054,7 +1054,7 @@ nonisolated extension ProtoDeletedBucket: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeletedBucket, rhs: ProtoDeletedBucket) -> Bool {
+  package static func areEqual(lhs: ProtoDeletedBucket, rhs: ProtoDeletedBucket) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1082,7 +1082,7 @@ nonisolated extension ProtoDeletedBucket: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoUndoRun: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoUndoRun: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".UndoRun"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}command\0\u{1}request\0\u{3}time_us\0\u{3}started_ms\0")
 
@@ -1117,7 +1117,7 @@ nonisolated extension ProtoUndoRun: SwiftProtobuf.Message, SwiftProtobuf._Messag
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoUndoRun, rhs: ProtoUndoRun) -> Bool {
+  package static func areEqual(lhs: ProtoUndoRun, rhs: ProtoUndoRun) -> Bool {
     if lhs.command != rhs.command {return false}
     if lhs.request != rhs.request {return false}
     if lhs.timeUs != rhs.timeUs {return false}
@@ -1127,7 +1127,7 @@ nonisolated extension ProtoUndoRun: SwiftProtobuf.Message, SwiftProtobuf._Messag
   }
 }
 
-nonisolated extension ProtoHistory: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoHistory: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".History"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}id\0\u{3}window_ms\0\u{1}versions\0\u{1}bytes\0\u{3}chunk_bytes\0\u{3}catalogue_bytes\0\u{3}oldest_us\0\u{3}complete_us\0\u{3}evicted_us\0\u{3}returned_us\0\u{1}deleted\0\u{1}unfinished\0\u{3}effective_window_ms\0\u{1}settings\0\u{3}created_ms\0")
 
@@ -1272,7 +1272,7 @@ nonisolated extension ProtoHistory: SwiftProtobuf.Message, SwiftProtobuf._Messag
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoHistory, rhs: ProtoHistory) -> Bool {
+  package static func areEqual(lhs: ProtoHistory, rhs: ProtoHistory) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1302,7 +1302,7 @@ nonisolated extension ProtoHistory: SwiftProtobuf.Message, SwiftProtobuf._Messag
   }
 }
 
-nonisolated extension ProtoTrimHistory: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoTrimHistory: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".TrimHistory"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}time_ms\0\u{3}grace_ms\0\u{3}bytes_kept\0\u{3}counts_chunks\0\u{3}counts_catalogue\0\u{3}evicts_recent\0")
 
@@ -1349,7 +1349,7 @@ nonisolated extension ProtoTrimHistory: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoTrimHistory, rhs: ProtoTrimHistory) -> Bool {
+  package static func areEqual(lhs: ProtoTrimHistory, rhs: ProtoTrimHistory) -> Bool {
     if lhs.timeMs != rhs.timeMs {return false}
     if lhs.graceMs != rhs.graceMs {return false}
     if lhs._bytesKept != rhs._bytesKept {return false}
@@ -1361,7 +1361,7 @@ nonisolated extension ProtoTrimHistory: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoChangeHistory: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangeHistory: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeHistory"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{3}cluster_window\0\u{3}bucket_window\0\u{1}trim\0\u{1}purge\0\u{3}return_as\0\u{3}begin_run\0\u{3}end_run\0")
 
@@ -1495,7 +1495,7 @@ nonisolated extension ProtoChangeHistory: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangeHistory, rhs: ProtoChangeHistory) -> Bool {
+  package static func areEqual(lhs: ProtoChangeHistory, rhs: ProtoChangeHistory) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.change != rhs.change {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1503,7 +1503,7 @@ nonisolated extension ProtoChangeHistory: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoChangeHistory.ClusterWindow: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangeHistory.ClusterWindow: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = ProtoChangeHistory.protoMessageName + ".ClusterWindow"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}window_ms\0\u{1}revision\0")
 
@@ -1530,7 +1530,7 @@ nonisolated extension ProtoChangeHistory.ClusterWindow: SwiftProtobuf.Message, S
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangeHistory.ClusterWindow, rhs: ProtoChangeHistory.ClusterWindow) -> Bool {
+  package static func areEqual(lhs: ProtoChangeHistory.ClusterWindow, rhs: ProtoChangeHistory.ClusterWindow) -> Bool {
     if lhs.windowMs != rhs.windowMs {return false}
     if lhs.revision != rhs.revision {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1538,7 +1538,7 @@ nonisolated extension ProtoChangeHistory.ClusterWindow: SwiftProtobuf.Message, S
   }
 }
 
-nonisolated extension ProtoChangeHistory.BucketWindow: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangeHistory.BucketWindow: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = ProtoChangeHistory.protoMessageName + ".BucketWindow"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}window_ms\0")
 
@@ -1565,14 +1565,14 @@ nonisolated extension ProtoChangeHistory.BucketWindow: SwiftProtobuf.Message, Sw
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangeHistory.BucketWindow, rhs: ProtoChangeHistory.BucketWindow) -> Bool {
+  package static func areEqual(lhs: ProtoChangeHistory.BucketWindow, rhs: ProtoChangeHistory.BucketWindow) -> Bool {
     if lhs._windowMs != rhs._windowMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoUndoStep: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoUndoStep: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".UndoStep"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}action\0\u{1}key\0\u{1}expected\0\u{1}head\0\u{1}tags\0\u{1}body\0\u{1}holder\0\u{1}markers\0")
 
@@ -1669,7 +1669,7 @@ nonisolated extension ProtoUndoStep: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoUndoStep, rhs: ProtoUndoStep) -> Bool {
+  package static func areEqual(lhs: ProtoUndoStep, rhs: ProtoUndoStep) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1695,7 +1695,7 @@ nonisolated extension ProtoUndoStep.Action: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ACTION_UNKNOWN\0\u{1}ACTION_MOVE\0\u{1}ACTION_COPY\0\u{1}ACTION_EDIT\0\u{1}ACTION_UNHIDE\0\u{1}ACTION_REMOVE\0\u{1}ACTION_UNAVAILABLE\0\u{1}ACTION_UNDECIDED\0")
 }
 
-nonisolated extension ProtoApplyUndo: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoApplyUndo: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ApplyUndo"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}steps\0")
 
@@ -1722,7 +1722,7 @@ nonisolated extension ProtoApplyUndo: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoApplyUndo, rhs: ProtoApplyUndo) -> Bool {
+  package static func areEqual(lhs: ProtoApplyUndo, rhs: ProtoApplyUndo) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.steps != rhs.steps {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1730,7 +1730,7 @@ nonisolated extension ProtoApplyUndo: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoPlanUndo: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPlanUndo: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PlanUndo"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}from\0\u{1}keys\0\u{3}is_rewind\0\u{3}time_us\0\u{1}exports\0\u{3}omits_bodies\0")
 
@@ -1781,7 +1781,7 @@ nonisolated extension ProtoPlanUndo: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPlanUndo, rhs: ProtoPlanUndo) -> Bool {
+  package static func areEqual(lhs: ProtoPlanUndo, rhs: ProtoPlanUndo) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.prefix != rhs.prefix {return false}
     if lhs.from != rhs.from {return false}
@@ -1795,7 +1795,7 @@ nonisolated extension ProtoPlanUndo: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoUndoPlan: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoUndoPlan: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".UndoPlan"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}steps\0\u{1}next\0\u{1}history\0")
 
@@ -1830,7 +1830,7 @@ nonisolated extension ProtoUndoPlan: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoUndoPlan, rhs: ProtoUndoPlan) -> Bool {
+  package static func areEqual(lhs: ProtoUndoPlan, rhs: ProtoUndoPlan) -> Bool {
     if lhs.steps != rhs.steps {return false}
     if lhs._next != rhs._next {return false}
     if lhs._history != rhs._history {return false}
@@ -1839,7 +1839,7 @@ nonisolated extension ProtoUndoPlan: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoListRemoved: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListRemoved: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListRemoved"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{3}since_us\0\u{1}from\0")
 
@@ -1878,7 +1878,7 @@ nonisolated extension ProtoListRemoved: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListRemoved, rhs: ProtoListRemoved) -> Bool {
+  package static func areEqual(lhs: ProtoListRemoved, rhs: ProtoListRemoved) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.prefix != rhs.prefix {return false}
     if lhs.sinceUs != rhs.sinceUs {return false}
@@ -1888,7 +1888,7 @@ nonisolated extension ProtoListRemoved: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoRemovedCursor: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRemovedCursor: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RemovedCursor"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}before_us\0\u{1}before\0")
 
@@ -1919,7 +1919,7 @@ nonisolated extension ProtoRemovedCursor: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRemovedCursor, rhs: ProtoRemovedCursor) -> Bool {
+  package static func areEqual(lhs: ProtoRemovedCursor, rhs: ProtoRemovedCursor) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.beforeUs != rhs.beforeUs {return false}
     if lhs.before != rhs.before {return false}
@@ -1928,7 +1928,7 @@ nonisolated extension ProtoRemovedCursor: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoRemovedEntry: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRemovedEntry: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RemovedEntry"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{1}size\0\u{3}modified_ms\0\u{3}removed_us\0\u{1}cause\0\u{3}is_missing\0\u{3}is_lost\0")
 
@@ -1979,7 +1979,7 @@ nonisolated extension ProtoRemovedEntry: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRemovedEntry, rhs: ProtoRemovedEntry) -> Bool {
+  package static func areEqual(lhs: ProtoRemovedEntry, rhs: ProtoRemovedEntry) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.version != rhs.version {return false}
     if lhs.size != rhs.size {return false}
@@ -1993,7 +1993,7 @@ nonisolated extension ProtoRemovedEntry: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoRemovedList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRemovedList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RemovedList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}entries\0\u{1}next\0")
 
@@ -2024,7 +2024,7 @@ nonisolated extension ProtoRemovedList: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRemovedList, rhs: ProtoRemovedList) -> Bool {
+  package static func areEqual(lhs: ProtoRemovedList, rhs: ProtoRemovedList) -> Bool {
     if lhs.entries != rhs.entries {return false}
     if lhs._next != rhs._next {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -2032,7 +2032,7 @@ nonisolated extension ProtoRemovedList: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoListHistories: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListHistories: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListHistories"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}from\0\u{3}only_deleted\0\u{3}deleted_name\0")
 
@@ -2063,7 +2063,7 @@ nonisolated extension ProtoListHistories: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListHistories, rhs: ProtoListHistories) -> Bool {
+  package static func areEqual(lhs: ProtoListHistories, rhs: ProtoListHistories) -> Bool {
     if lhs.from != rhs.from {return false}
     if lhs.onlyDeleted != rhs.onlyDeleted {return false}
     if lhs.deletedName != rhs.deletedName {return false}
@@ -2072,7 +2072,7 @@ nonisolated extension ProtoListHistories: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoHistoryList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoHistoryList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HistoryList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}histories\0\u{1}next\0\u{3}window_ms\0")
 
@@ -2107,7 +2107,7 @@ nonisolated extension ProtoHistoryList: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoHistoryList, rhs: ProtoHistoryList) -> Bool {
+  package static func areEqual(lhs: ProtoHistoryList, rhs: ProtoHistoryList) -> Bool {
     if lhs.histories != rhs.histories {return false}
     if lhs._next != rhs._next {return false}
     if lhs.windowMs != rhs.windowMs {return false}
@@ -2116,7 +2116,7 @@ nonisolated extension ProtoHistoryList: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoGetHistoryTotals: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetHistoryTotals: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetHistoryTotals"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -2129,13 +2129,13 @@ nonisolated extension ProtoGetHistoryTotals: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetHistoryTotals, rhs: ProtoGetHistoryTotals) -> Bool {
+  package static func areEqual(lhs: ProtoGetHistoryTotals, rhs: ProtoGetHistoryTotals) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoHistoryTotals: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoHistoryTotals: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HistoryTotals"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versions\0\u{1}bytes\0\u{3}chunk_bytes\0\u{3}complete_us\0\u{3}evicted_us\0\u{1}unfinished\0\u{3}clock_us\0")
 
@@ -2182,7 +2182,7 @@ nonisolated extension ProtoHistoryTotals: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoHistoryTotals, rhs: ProtoHistoryTotals) -> Bool {
+  package static func areEqual(lhs: ProtoHistoryTotals, rhs: ProtoHistoryTotals) -> Bool {
     if lhs.versions != rhs.versions {return false}
     if lhs.bytes != rhs.bytes {return false}
     if lhs.chunkBytes != rhs.chunkBytes {return false}

@@ -707,7 +707,7 @@ nonisolated extension ProtoExpiryAction: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0EXPIRY_ACTION_UNKNOWN\0\u{1}EXPIRY_ACTION_CURRENT\0\u{1}EXPIRY_ACTION_NONCURRENT\0\u{1}EXPIRY_ACTION_MARKER\0")
 }
 
-nonisolated extension ProtoDefaultRetention: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDefaultRetention: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DefaultRetention"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}mode\0\u{1}days\0\u{1}years\0")
 
@@ -738,7 +738,7 @@ nonisolated extension ProtoDefaultRetention: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDefaultRetention, rhs: ProtoDefaultRetention) -> Bool {
+  package static func areEqual(lhs: ProtoDefaultRetention, rhs: ProtoDefaultRetention) -> Bool {
     if lhs.mode != rhs.mode {return false}
     if lhs.days != rhs.days {return false}
     if lhs.years != rhs.years {return false}
@@ -747,7 +747,7 @@ nonisolated extension ProtoDefaultRetention: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoGetBucketSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetBucketSettings: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetBucketSettings"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0")
 
@@ -770,14 +770,14 @@ nonisolated extension ProtoGetBucketSettings: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetBucketSettings, rhs: ProtoGetBucketSettings) -> Bool {
+  package static func areEqual(lhs: ProtoGetBucketSettings, rhs: ProtoGetBucketSettings) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BucketSettings"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versioning\0\u{3}is_lock_enabled\0\u{3}default_retention\0\u{1}migration\0\u{3}has_consumers\0\u{3}is_replicated\0\u{3}past_migration\0\u{4}\u{3}has_former_rules\0\u{3}is_resyncing\0\u{3}restored_ms\0")
 
@@ -840,7 +840,7 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBucketSettings, rhs: ProtoBucketSettings) -> Bool {
+  package static func areEqual(lhs: ProtoBucketSettings, rhs: ProtoBucketSettings) -> Bool {
     if lhs.versioning != rhs.versioning {return false}
     if lhs.isLockEnabled != rhs.isLockEnabled {return false}
     if lhs._defaultRetention != rhs._defaultRetention {return false}
@@ -856,7 +856,7 @@ nonisolated extension ProtoBucketSettings: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoPastMigration: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPastMigration: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PastMigration"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}changes_left\0\u{3}finished_ms\0\u{3}needs_adoption\0")
 
@@ -887,7 +887,7 @@ nonisolated extension ProtoPastMigration: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPastMigration, rhs: ProtoPastMigration) -> Bool {
+  package static func areEqual(lhs: ProtoPastMigration, rhs: ProtoPastMigration) -> Bool {
     if lhs.changesLeft != rhs.changesLeft {return false}
     if lhs.finishedMs != rhs.finishedMs {return false}
     if lhs.needsAdoption != rhs.needsAdoption {return false}
@@ -896,7 +896,7 @@ nonisolated extension ProtoPastMigration: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoSetVersioning: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetVersioning: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetVersioning"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}versioning\0")
 
@@ -923,7 +923,7 @@ nonisolated extension ProtoSetVersioning: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetVersioning, rhs: ProtoSetVersioning) -> Bool {
+  package static func areEqual(lhs: ProtoSetVersioning, rhs: ProtoSetVersioning) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.versioning != rhs.versioning {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -931,7 +931,7 @@ nonisolated extension ProtoSetVersioning: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoSetObjectLock: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetObjectLock: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetObjectLock"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{3}default_retention\0\u{3}enables_versioning\0")
 
@@ -966,7 +966,7 @@ nonisolated extension ProtoSetObjectLock: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetObjectLock, rhs: ProtoSetObjectLock) -> Bool {
+  package static func areEqual(lhs: ProtoSetObjectLock, rhs: ProtoSetObjectLock) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs._defaultRetention != rhs._defaultRetention {return false}
     if lhs.enablesVersioning != rhs.enablesVersioning {return false}
@@ -975,7 +975,7 @@ nonisolated extension ProtoSetObjectLock: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoExpectedVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoExpectedVersion: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ExpectedVersion"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_absent\0\u{1}version\0\u{1}etag\0\u{3}modified_ms\0\u{1}tags\0\u{3}checks_access\0\u{1}access\0")
 
@@ -1026,7 +1026,7 @@ nonisolated extension ProtoExpectedVersion: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoExpectedVersion, rhs: ProtoExpectedVersion) -> Bool {
+  package static func areEqual(lhs: ProtoExpectedVersion, rhs: ProtoExpectedVersion) -> Bool {
     if lhs.isAbsent != rhs.isAbsent {return false}
     if lhs.version != rhs.version {return false}
     if lhs.etag != rhs.etag {return false}
@@ -1039,7 +1039,7 @@ nonisolated extension ProtoExpectedVersion: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoDeleteTarget: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeleteTarget: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteTarget"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{3}if_match\0\u{3}if_size\0\u{3}if_modified_s\0\u{1}expected\0\u{3}bypasses_governance\0\u{1}uncovered\0\u{1}uncopied\0")
 
@@ -1142,7 +1142,7 @@ nonisolated extension ProtoDeleteTarget: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeleteTarget, rhs: ProtoDeleteTarget) -> Bool {
+  package static func areEqual(lhs: ProtoDeleteTarget, rhs: ProtoDeleteTarget) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1165,7 +1165,7 @@ nonisolated extension ProtoDeleteTarget: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoDeleteVersions: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeleteVersions: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteVersions"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}targets\0\u{1}owner\0")
 
@@ -1196,7 +1196,7 @@ nonisolated extension ProtoDeleteVersions: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeleteVersions, rhs: ProtoDeleteVersions) -> Bool {
+  package static func areEqual(lhs: ProtoDeleteVersions, rhs: ProtoDeleteVersions) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.targets != rhs.targets {return false}
     if lhs.owner != rhs.owner {return false}
@@ -1205,7 +1205,7 @@ nonisolated extension ProtoDeleteVersions: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoUpdateVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoUpdateVersion: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".UpdateVersion"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}version\0\u{1}expected\0\u{3}bypasses_governance\0\u{1}tags\0\u{1}retention\0\u{3}legal_hold\0")
 
@@ -1297,7 +1297,7 @@ nonisolated extension ProtoUpdateVersion: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoUpdateVersion, rhs: ProtoUpdateVersion) -> Bool {
+  package static func areEqual(lhs: ProtoUpdateVersion, rhs: ProtoUpdateVersion) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.key != rhs.key {return false}
     if lhs._version != rhs._version {return false}
@@ -1309,7 +1309,7 @@ nonisolated extension ProtoUpdateVersion: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoExpiry: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoExpiry: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Expiry"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}action\0\u{1}key\0\u{1}expected\0\u{3}noncurrent_ms\0\u{3}newer_min\0\u{1}tags\0")
 
@@ -1356,7 +1356,7 @@ nonisolated extension ProtoExpiry: SwiftProtobuf.Message, SwiftProtobuf._Message
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoExpiry, rhs: ProtoExpiry) -> Bool {
+  package static func areEqual(lhs: ProtoExpiry, rhs: ProtoExpiry) -> Bool {
     if lhs.action != rhs.action {return false}
     if lhs.key != rhs.key {return false}
     if lhs._expected != rhs._expected {return false}
@@ -1368,7 +1368,7 @@ nonisolated extension ProtoExpiry: SwiftProtobuf.Message, SwiftProtobuf._Message
   }
 }
 
-nonisolated extension ProtoExpireVersions: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoExpireVersions: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ExpireVersions"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}expiries\0")
 
@@ -1395,7 +1395,7 @@ nonisolated extension ProtoExpireVersions: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoExpireVersions, rhs: ProtoExpireVersions) -> Bool {
+  package static func areEqual(lhs: ProtoExpireVersions, rhs: ProtoExpireVersions) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.expiries != rhs.expiries {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1403,7 +1403,7 @@ nonisolated extension ProtoExpireVersions: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoListVersions: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListVersions: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListVersions"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{1}delimiter\0\u{3}after_key\0\u{3}after_version\0\u{1}limit\0")
 
@@ -1450,7 +1450,7 @@ nonisolated extension ProtoListVersions: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListVersions, rhs: ProtoListVersions) -> Bool {
+  package static func areEqual(lhs: ProtoListVersions, rhs: ProtoListVersions) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.prefix != rhs.prefix {return false}
     if lhs.delimiter != rhs.delimiter {return false}
@@ -1462,7 +1462,7 @@ nonisolated extension ProtoListVersions: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoListedVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListedVersion: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListedVersion"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}version\0\u{3}is_latest\0\u{3}is_marker\0\u{1}size\0\u{1}etag\0\u{3}modified_ms\0\u{3}checksum_algorithm\0\u{3}checksum_is_composite\0\u{1}owner\0\u{1}origin\0\u{3}storage_class\0")
 
@@ -1533,7 +1533,7 @@ nonisolated extension ProtoListedVersion: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListedVersion, rhs: ProtoListedVersion) -> Bool {
+  package static func areEqual(lhs: ProtoListedVersion, rhs: ProtoListedVersion) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.version != rhs.version {return false}
     if lhs.isLatest != rhs.isLatest {return false}
@@ -1551,7 +1551,7 @@ nonisolated extension ProtoListedVersion: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoVersionList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoVersionList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".VersionList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versions\0\u{3}common_prefixes\0\u{3}is_truncated\0\u{3}next_key\0\u{3}next_version\0")
 
@@ -1594,7 +1594,7 @@ nonisolated extension ProtoVersionList: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoVersionList, rhs: ProtoVersionList) -> Bool {
+  package static func areEqual(lhs: ProtoVersionList, rhs: ProtoVersionList) -> Bool {
     if lhs.versions != rhs.versions {return false}
     if lhs.commonPrefixes != rhs.commonPrefixes {return false}
     if lhs.isTruncated != rhs.isTruncated {return false}
@@ -1605,7 +1605,7 @@ nonisolated extension ProtoVersionList: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoDeleteMarker: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeleteMarker: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteMarker"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}modified_ms\0\u{1}origin\0\u{1}replication\0")
 
@@ -1644,7 +1644,7 @@ nonisolated extension ProtoDeleteMarker: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeleteMarker, rhs: ProtoDeleteMarker) -> Bool {
+  package static func areEqual(lhs: ProtoDeleteMarker, rhs: ProtoDeleteMarker) -> Bool {
     if lhs.version != rhs.version {return false}
     if lhs.modifiedMs != rhs.modifiedMs {return false}
     if lhs._origin != rhs._origin {return false}

@@ -1229,7 +1229,7 @@ nonisolated extension ProtoSpacePressure: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0SPACE_PRESSURE_NONE\0\u{1}SPACE_PRESSURE_SHORT\0\u{1}SPACE_PRESSURE_CRITICAL\0")
 }
 
-nonisolated extension ProtoProposeRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoProposeRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProposeRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}command\0\u{3}seen_index\0")
 
@@ -1260,7 +1260,7 @@ nonisolated extension ProtoProposeRequest: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoProposeRequest, rhs: ProtoProposeRequest) -> Bool {
+  package static func areEqual(lhs: ProtoProposeRequest, rhs: ProtoProposeRequest) -> Bool {
     if lhs.range != rhs.range {return false}
     if lhs.command != rhs.command {return false}
     if lhs.seenIndex != rhs.seenIndex {return false}
@@ -1269,7 +1269,7 @@ nonisolated extension ProtoProposeRequest: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoProposeReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoProposeReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProposeReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}result\0\u{3}is_full\0")
 
@@ -1304,7 +1304,7 @@ nonisolated extension ProtoProposeReply: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoProposeReply, rhs: ProtoProposeReply) -> Bool {
+  package static func areEqual(lhs: ProtoProposeReply, rhs: ProtoProposeReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.leader != rhs.leader {return false}
     if lhs.result != rhs.result {return false}
@@ -1314,7 +1314,7 @@ nonisolated extension ProtoProposeReply: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoQueryRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoQueryRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".QueryRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}query\0\u{3}seen_index\0")
 
@@ -1345,7 +1345,7 @@ nonisolated extension ProtoQueryRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoQueryRequest, rhs: ProtoQueryRequest) -> Bool {
+  package static func areEqual(lhs: ProtoQueryRequest, rhs: ProtoQueryRequest) -> Bool {
     if lhs.range != rhs.range {return false}
     if lhs.query != rhs.query {return false}
     if lhs.seenIndex != rhs.seenIndex {return false}
@@ -1354,7 +1354,7 @@ nonisolated extension ProtoQueryRequest: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoQueryReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoQueryReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".QueryReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}response\0")
 
@@ -1385,7 +1385,7 @@ nonisolated extension ProtoQueryReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoQueryReply, rhs: ProtoQueryReply) -> Bool {
+  package static func areEqual(lhs: ProtoQueryReply, rhs: ProtoQueryReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.leader != rhs.leader {return false}
     if lhs.response != rhs.response {return false}
@@ -1394,7 +1394,7 @@ nonisolated extension ProtoQueryReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SweepRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{3}time_ms\0\u{1}chunks\0\u{3}seen_index\0\u{3}check_within_ms\0")
 
@@ -1437,7 +1437,7 @@ nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSweepRequest, rhs: ProtoSweepRequest) -> Bool {
+  package static func areEqual(lhs: ProtoSweepRequest, rhs: ProtoSweepRequest) -> Bool {
     if lhs.range != rhs.range {return false}
     if lhs.timeMs != rhs.timeMs {return false}
     if lhs.chunks != rhs.chunks {return false}
@@ -1448,7 +1448,7 @@ nonisolated extension ProtoSweepRequest: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SweepReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{3}fence_s\0\u{1}unreferenced\0\u{3}range_count\0\u{3}is_checked\0")
 
@@ -1491,7 +1491,7 @@ nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSweepReply, rhs: ProtoSweepReply) -> Bool {
+  package static func areEqual(lhs: ProtoSweepReply, rhs: ProtoSweepReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.leader != rhs.leader {return false}
     if lhs.fenceS != rhs.fenceS {return false}
@@ -1503,7 +1503,7 @@ nonisolated extension ProtoSweepReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NodeLiveness"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}state\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_reported\0\u{3}is_behind\0\u{3}is_below_reserve\0\u{3}is_low_on_space\0\u{3}replicated_percent\0\u{3}padding_percent\0\u{1}pressure\0\u{3}can_evict_chunks\0")
 
@@ -1574,7 +1574,7 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoNodeLiveness, rhs: ProtoNodeLiveness) -> Bool {
+  package static func areEqual(lhs: ProtoNodeLiveness, rhs: ProtoNodeLiveness) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs.state != rhs.state {return false}
     if lhs.usedBytes != rhs.usedBytes {return false}
@@ -1593,7 +1593,7 @@ nonisolated extension ProtoNodeLiveness: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeartbeatRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}used_bytes\0\u{3}free_bytes\0\u{3}refuses_writes\0\u{3}is_leaving\0\u{1}epoch\0\u{1}problems\0\u{3}wants_drain\0\u{3}is_behind\0\u{3}cancels_drain\0\u{3}is_below_reserve\0\u{1}process\0\u{3}uptime_ms\0\u{3}time_ms\0\u{3}encryption_keys\0\u{3}wants_census\0\u{3}disk_mark\0\u{3}repair_delay_ms\0\u{3}missing_key_ring\0\u{2}\u{2}notes\0\u{3}file_system_free_bytes\0\u{3}replicated_percent\0\u{3}padding_percent\0\u{3}undo_window_ms\0\u{1}pressure\0\u{3}can_evict_chunks\0\u{3}typed_problems\0")
 
@@ -1804,7 +1804,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoHeartbeatRequest, rhs: ProtoHeartbeatRequest) -> Bool {
+  package static func areEqual(lhs: ProtoHeartbeatRequest, rhs: ProtoHeartbeatRequest) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1845,7 +1845,7 @@ nonisolated extension ProtoHeartbeatRequest: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoHeartbeatReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoHeartbeatReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HeartbeatReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}membership\0\u{1}refusal\0\u{1}partitions\0\u{3}is_duplicate\0\u{3}is_census_requested\0\u{3}disk_mark\0\u{3}agreed_key_ring\0\u{3}drain_refusal\0")
 
@@ -1904,7 +1904,7 @@ nonisolated extension ProtoHeartbeatReply: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoHeartbeatReply, rhs: ProtoHeartbeatReply) -> Bool {
+  package static func areEqual(lhs: ProtoHeartbeatReply, rhs: ProtoHeartbeatReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.leader != rhs.leader {return false}
     if lhs.membership != rhs.membership {return false}
@@ -1920,7 +1920,7 @@ nonisolated extension ProtoHeartbeatReply: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoRangePosition: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRangePosition: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangePosition"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}term\0\u{1}index\0")
 
@@ -1951,7 +1951,7 @@ nonisolated extension ProtoRangePosition: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRangePosition, rhs: ProtoRangePosition) -> Bool {
+  package static func areEqual(lhs: ProtoRangePosition, rhs: ProtoRangePosition) -> Bool {
     if lhs.range != rhs.range {return false}
     if lhs.term != rhs.term {return false}
     if lhs.index != rhs.index {return false}
@@ -1960,7 +1960,7 @@ nonisolated extension ProtoRangePosition: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoCatalogueMark: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCatalogueMark: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CatalogueMark"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}incarnation\0\u{1}timeline\0\u{3}feature_version\0\u{1}positions\0\u{1}voters\0")
 
@@ -1999,7 +1999,7 @@ nonisolated extension ProtoCatalogueMark: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCatalogueMark, rhs: ProtoCatalogueMark) -> Bool {
+  package static func areEqual(lhs: ProtoCatalogueMark, rhs: ProtoCatalogueMark) -> Bool {
     if lhs.incarnation != rhs.incarnation {return false}
     if lhs.timeline != rhs.timeline {return false}
     if lhs.featureVersion != rhs.featureVersion {return false}
@@ -2010,7 +2010,7 @@ nonisolated extension ProtoCatalogueMark: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WatchRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}liveness_version\0\u{3}wait_ms\0\u{3}leader_term\0\u{1}barrier\0\u{3}feature_version\0\u{1}seen\0")
 
@@ -2061,7 +2061,7 @@ nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWatchRequest, rhs: ProtoWatchRequest) -> Bool {
+  package static func areEqual(lhs: ProtoWatchRequest, rhs: ProtoWatchRequest) -> Bool {
     if lhs.revision != rhs.revision {return false}
     if lhs.livenessVersion != rhs.livenessVersion {return false}
     if lhs.waitMs != rhs.waitMs {return false}
@@ -2074,7 +2074,7 @@ nonisolated extension ProtoWatchRequest: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoWatchReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWatchReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WatchReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}changes\0\u{1}liveness\0\u{3}liveness_version\0\u{3}leader_term\0\u{3}leader_address\0\u{1}mark\0")
 
@@ -2129,7 +2129,7 @@ nonisolated extension ProtoWatchReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWatchReply, rhs: ProtoWatchReply) -> Bool {
+  package static func areEqual(lhs: ProtoWatchReply, rhs: ProtoWatchReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.leader != rhs.leader {return false}
     if lhs._changes != rhs._changes {return false}
@@ -2143,7 +2143,7 @@ nonisolated extension ProtoWatchReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoCompareRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCompareRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CompareRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}positions\0\u{3}is_ahead_of_leader\0")
 
@@ -2170,7 +2170,7 @@ nonisolated extension ProtoCompareRequest: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCompareRequest, rhs: ProtoCompareRequest) -> Bool {
+  package static func areEqual(lhs: ProtoCompareRequest, rhs: ProtoCompareRequest) -> Bool {
     if lhs.positions != rhs.positions {return false}
     if lhs.isAheadOfLeader != rhs.isAheadOfLeader {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -2178,7 +2178,7 @@ nonisolated extension ProtoCompareRequest: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoCompareReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCompareReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CompareReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}timeline\0\u{1}present\0\u{3}absent_as_leader\0")
 
@@ -2209,7 +2209,7 @@ nonisolated extension ProtoCompareReply: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCompareReply, rhs: ProtoCompareReply) -> Bool {
+  package static func areEqual(lhs: ProtoCompareReply, rhs: ProtoCompareReply) -> Bool {
     if lhs.timeline != rhs.timeline {return false}
     if lhs.present != rhs.present {return false}
     if lhs.absentAsLeader != rhs.absentAsLeader {return false}
@@ -2218,7 +2218,7 @@ nonisolated extension ProtoCompareReply: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoControlRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoControlRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ControlRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}action\0")
 
@@ -2241,7 +2241,7 @@ nonisolated extension ProtoControlRequest: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoControlRequest, rhs: ProtoControlRequest) -> Bool {
+  package static func areEqual(lhs: ProtoControlRequest, rhs: ProtoControlRequest) -> Bool {
     if lhs.action != rhs.action {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
@@ -2252,7 +2252,7 @@ nonisolated extension ProtoControlRequest.Action: SwiftProtobuf._ProtoNameProvid
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ACTION_UNKNOWN\0\u{1}ACTION_FINALIZE_UPGRADE\0\u{1}ACTION_ACCEPT_ROLLBACK\0")
 }
 
-nonisolated extension ProtoControlReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoControlReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ControlReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}status\0\u{1}leader\0\u{1}refusal\0\u{1}revision\0")
 
@@ -2287,7 +2287,7 @@ nonisolated extension ProtoControlReply: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoControlReply, rhs: ProtoControlReply) -> Bool {
+  package static func areEqual(lhs: ProtoControlReply, rhs: ProtoControlReply) -> Bool {
     if lhs.status != rhs.status {return false}
     if lhs.leader != rhs.leader {return false}
     if lhs.refusal != rhs.refusal {return false}
@@ -2297,7 +2297,7 @@ nonisolated extension ProtoControlReply: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoUpgradeStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoUpgradeStatus: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".UpgradeStatus"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}active_version\0\u{3}target_version\0\u{1}blockers\0\u{3}finalize_at_ms\0")
 
@@ -2332,7 +2332,7 @@ nonisolated extension ProtoUpgradeStatus: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoUpgradeStatus, rhs: ProtoUpgradeStatus) -> Bool {
+  package static func areEqual(lhs: ProtoUpgradeStatus, rhs: ProtoUpgradeStatus) -> Bool {
     if lhs.activeVersion != rhs.activeVersion {return false}
     if lhs.targetVersion != rhs.targetVersion {return false}
     if lhs.blockers != rhs.blockers {return false}
@@ -2342,7 +2342,7 @@ nonisolated extension ProtoUpgradeStatus: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoStatusRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoStatusRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".StatusRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}omits_map\0")
 
@@ -2365,14 +2365,14 @@ nonisolated extension ProtoStatusRequest: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoStatusRequest, rhs: ProtoStatusRequest) -> Bool {
+  package static func areEqual(lhs: ProtoStatusRequest, rhs: ProtoStatusRequest) -> Bool {
     if lhs.omitsMap != rhs.omitsMap {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GroupStatus"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}leader\0\u{1}term\0\u{3}commit_index\0\u{3}applied_index\0\u{1}voters\0\u{1}learners\0\u{3}log_first_index\0\u{3}missing_copies\0\u{3}missing_s\0\u{1}census\0\u{3}object_count\0\u{3}object_bytes\0\u{1}shortfalls\0\u{1}comparison\0\u{4}\u{2}fence_ahead_s\0\u{1}damage\0\u{1}comparing\0\u{1}history\0")
 
@@ -2535,7 +2535,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGroupStatus, rhs: ProtoGroupStatus) -> Bool {
+  package static func areEqual(lhs: ProtoGroupStatus, rhs: ProtoGroupStatus) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -2568,7 +2568,7 @@ nonisolated extension ProtoGroupStatus: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoCatalogueDisk: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCatalogueDisk: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CatalogueDisk"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}free_bytes\0\u{3}reserved_bytes\0\u{3}largest_range_bytes\0\u{3}loss_per_day_bytes\0")
 
@@ -2603,7 +2603,7 @@ nonisolated extension ProtoCatalogueDisk: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCatalogueDisk, rhs: ProtoCatalogueDisk) -> Bool {
+  package static func areEqual(lhs: ProtoCatalogueDisk, rhs: ProtoCatalogueDisk) -> Bool {
     if lhs.freeBytes != rhs.freeBytes {return false}
     if lhs.reservedBytes != rhs.reservedBytes {return false}
     if lhs.largestRangeBytes != rhs.largestRangeBytes {return false}
@@ -2613,7 +2613,7 @@ nonisolated extension ProtoCatalogueDisk: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".StatusReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}cluster\0\u{3}cluster_name\0\u{3}is_system_leader\0\u{1}groups\0\u{1}state\0\u{1}liveness\0\u{1}problems\0\u{3}partitions_moving\0\u{3}under_replicated_partitions\0\u{1}upgrade\0\u{3}unresolved_rollback\0\u{1}details\0\u{3}compared_rows\0\u{1}disk\0")
 
@@ -2752,7 +2752,7 @@ nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoStatusReply, rhs: ProtoStatusReply) -> Bool {
+  package static func areEqual(lhs: ProtoStatusReply, rhs: ProtoStatusReply) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -2781,7 +2781,7 @@ nonisolated extension ProtoStatusReply: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NodeDetail"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}clock_skew_ms\0\u{3}repair_delay_ms\0\u{1}notes\0\u{3}uptime_ms\0")
 
@@ -2824,7 +2824,7 @@ nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoNodeDetail, rhs: ProtoNodeDetail) -> Bool {
+  package static func areEqual(lhs: ProtoNodeDetail, rhs: ProtoNodeDetail) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs._clockSkewMs != rhs._clockSkewMs {return false}
     if lhs.repairDelayMs != rhs.repairDelayMs {return false}
@@ -2835,7 +2835,7 @@ nonisolated extension ProtoNodeDetail: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoNodeProblem: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoNodeProblem: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".NodeProblem"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}text\0\u{1}kind\0\u{1}disk\0")
 
@@ -2870,7 +2870,7 @@ nonisolated extension ProtoNodeProblem: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoNodeProblem, rhs: ProtoNodeProblem) -> Bool {
+  package static func areEqual(lhs: ProtoNodeProblem, rhs: ProtoNodeProblem) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs.text != rhs.text {return false}
     if lhs.kind != rhs.kind {return false}

@@ -94,7 +94,7 @@ package nonisolated struct ProtoDirectOffer: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoHello: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoHello: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Hello"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}version_min\0\u{3}version_max\0\u{1}cluster\0\u{1}node\0\u{1}role\0\u{1}lane\0\u{3}binary_version\0\u{3}stream_window\0\u{3}connection_window\0\u{3}message_bytes_max\0\u{1}incarnation\0\u{2}\u{4}refusal\0")
 
@@ -161,7 +161,7 @@ nonisolated extension ProtoHello: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoHello, rhs: ProtoHello) -> Bool {
+  package static func areEqual(lhs: ProtoHello, rhs: ProtoHello) -> Bool {
     if lhs.versionMin != rhs.versionMin {return false}
     if lhs.versionMax != rhs.versionMax {return false}
     if lhs.cluster != rhs.cluster {return false}
@@ -179,7 +179,7 @@ nonisolated extension ProtoHello: SwiftProtobuf.Message, SwiftProtobuf._MessageI
   }
 }
 
-nonisolated extension ProtoDirectOffer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDirectOffer: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DirectOffer"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}session\0\u{1}token\0")
 
@@ -206,7 +206,7 @@ nonisolated extension ProtoDirectOffer: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDirectOffer, rhs: ProtoDirectOffer) -> Bool {
+  package static func areEqual(lhs: ProtoDirectOffer, rhs: ProtoDirectOffer) -> Bool {
     if lhs.session != rhs.session {return false}
     if lhs.token != rhs.token {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}

@@ -122,7 +122,7 @@ package nonisolated struct ProtoConsumptionReport: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoAccountLimits: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoAccountLimits: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AccountLimits"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}stored_bytes\0\u{3}requests_per_second\0\u{3}bytes_per_second\0")
 
@@ -157,7 +157,7 @@ nonisolated extension ProtoAccountLimits: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoAccountLimits, rhs: ProtoAccountLimits) -> Bool {
+  package static func areEqual(lhs: ProtoAccountLimits, rhs: ProtoAccountLimits) -> Bool {
     if lhs._storedBytes != rhs._storedBytes {return false}
     if lhs._requestsPerSecond != rhs._requestsPerSecond {return false}
     if lhs._bytesPerSecond != rhs._bytesPerSecond {return false}
@@ -166,7 +166,7 @@ nonisolated extension ProtoAccountLimits: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoSetAccountLimits: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetAccountLimits: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetAccountLimits"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}account\0\u{1}limits\0")
 
@@ -197,7 +197,7 @@ nonisolated extension ProtoSetAccountLimits: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetAccountLimits, rhs: ProtoSetAccountLimits) -> Bool {
+  package static func areEqual(lhs: ProtoSetAccountLimits, rhs: ProtoSetAccountLimits) -> Bool {
     if lhs.account != rhs.account {return false}
     if lhs._limits != rhs._limits {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -205,7 +205,7 @@ nonisolated extension ProtoSetAccountLimits: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoAccountConsumption: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoAccountConsumption: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AccountConsumption"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}account\0\u{1}requests\0\u{1}bytes\0")
 
@@ -236,7 +236,7 @@ nonisolated extension ProtoAccountConsumption: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoAccountConsumption, rhs: ProtoAccountConsumption) -> Bool {
+  package static func areEqual(lhs: ProtoAccountConsumption, rhs: ProtoAccountConsumption) -> Bool {
     if lhs.account != rhs.account {return false}
     if lhs.requests != rhs.requests {return false}
     if lhs.bytes != rhs.bytes {return false}
@@ -245,7 +245,7 @@ nonisolated extension ProtoAccountConsumption: SwiftProtobuf.Message, SwiftProto
   }
 }
 
-nonisolated extension ProtoConsumptionReport: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConsumptionReport: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConsumptionReport"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}accounts\0")
 
@@ -268,7 +268,7 @@ nonisolated extension ProtoConsumptionReport: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConsumptionReport, rhs: ProtoConsumptionReport) -> Bool {
+  package static func areEqual(lhs: ProtoConsumptionReport, rhs: ProtoConsumptionReport) -> Bool {
     if lhs.accounts != rhs.accounts {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true

@@ -79,7 +79,7 @@ package nonisolated struct ProtoSnapshotReply: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoSnapshotRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSnapshotRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SnapshotRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}backup\0\u{1}renewals\0\u{3}followers_only\0\u{3}with_chunks\0")
 
@@ -118,7 +118,7 @@ nonisolated extension ProtoSnapshotRequest: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSnapshotRequest, rhs: ProtoSnapshotRequest) -> Bool {
+  package static func areEqual(lhs: ProtoSnapshotRequest, rhs: ProtoSnapshotRequest) -> Bool {
     if lhs.range != rhs.range {return false}
     if lhs.backup != rhs.backup {return false}
     if lhs.renewals != rhs.renewals {return false}
@@ -129,7 +129,7 @@ nonisolated extension ProtoSnapshotRequest: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoSnapshotReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSnapshotReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SnapshotReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}applied_index\0\u{1}bytes\0\u{3}feature_version\0\u{3}chunk_count\0")
 
@@ -168,7 +168,7 @@ nonisolated extension ProtoSnapshotReply: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSnapshotReply, rhs: ProtoSnapshotReply) -> Bool {
+  package static func areEqual(lhs: ProtoSnapshotReply, rhs: ProtoSnapshotReply) -> Bool {
     if lhs.appliedIndex != rhs.appliedIndex {return false}
     if lhs.bytes != rhs.bytes {return false}
     if lhs.featureVersion != rhs.featureVersion {return false}

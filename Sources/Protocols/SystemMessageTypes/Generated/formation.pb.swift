@@ -351,7 +351,7 @@ nonisolated extension ProtoFormationPhase: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0FORMATION_PHASE_UNKNOWN\0\u{1}FORMATION_PHASE_BLANK\0\u{1}FORMATION_PHASE_PROPOSING\0\u{1}FORMATION_PHASE_ACCEPTED\0\u{1}FORMATION_PHASE_FORMED\0")
 }
 
-nonisolated extension ProtoFormationMember: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoFormationMember: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FormationMember"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}address\0\u{1}name\0\u{1}zone\0")
 
@@ -386,7 +386,7 @@ nonisolated extension ProtoFormationMember: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFormationMember, rhs: ProtoFormationMember) -> Bool {
+  package static func areEqual(lhs: ProtoFormationMember, rhs: ProtoFormationMember) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs.address != rhs.address {return false}
     if lhs.name != rhs.name {return false}
@@ -396,7 +396,7 @@ nonisolated extension ProtoFormationMember: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoFormationProposal: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoFormationProposal: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FormationProposal"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}cluster\0\u{3}cluster_name\0\u{1}members\0\u{1}settings\0\u{3}range_count\0\u{1}proposer\0\u{1}incarnation\0")
 
@@ -451,7 +451,7 @@ nonisolated extension ProtoFormationProposal: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFormationProposal, rhs: ProtoFormationProposal) -> Bool {
+  package static func areEqual(lhs: ProtoFormationProposal, rhs: ProtoFormationProposal) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.cluster != rhs.cluster {return false}
     if lhs.clusterName != rhs.clusterName {return false}
@@ -465,7 +465,7 @@ nonisolated extension ProtoFormationProposal: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoProbeRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoProbeRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProbeRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}from\0\u{3}is_coordinator\0")
 
@@ -496,7 +496,7 @@ nonisolated extension ProtoProbeRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoProbeRequest, rhs: ProtoProbeRequest) -> Bool {
+  package static func areEqual(lhs: ProtoProbeRequest, rhs: ProtoProbeRequest) -> Bool {
     if lhs._from != rhs._from {return false}
     if lhs.isCoordinator != rhs.isCoordinator {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -504,7 +504,7 @@ nonisolated extension ProtoProbeRequest: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProbeReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}phase\0\u{1}self\0\u{3}reachable_peers\0\u{1}proposal\0\u{1}withdrawn\0\u{3}cluster_name\0\u{3}joins_only\0\u{3}is_in_service\0\u{3}has_quorum\0")
 
@@ -607,7 +607,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoProbeReply, rhs: ProtoProbeReply) -> Bool {
+  package static func areEqual(lhs: ProtoProbeReply, rhs: ProtoProbeReply) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -630,7 +630,7 @@ nonisolated extension ProtoProbeReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoProposalRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoProposalRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProposalRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}proposal\0")
 
@@ -657,14 +657,14 @@ nonisolated extension ProtoProposalRequest: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoProposalRequest, rhs: ProtoProposalRequest) -> Bool {
+  package static func areEqual(lhs: ProtoProposalRequest, rhs: ProtoProposalRequest) -> Bool {
     if lhs._proposal != rhs._proposal {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoProposalReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoProposalReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ProposalReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_accepted\0\u{1}phase\0\u{1}proposal\0\u{1}detail\0")
 
@@ -703,7 +703,7 @@ nonisolated extension ProtoProposalReply: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoProposalReply, rhs: ProtoProposalReply) -> Bool {
+  package static func areEqual(lhs: ProtoProposalReply, rhs: ProtoProposalReply) -> Bool {
     if lhs.isAccepted != rhs.isAccepted {return false}
     if lhs.phase != rhs.phase {return false}
     if lhs._proposal != rhs._proposal {return false}
@@ -713,7 +713,7 @@ nonisolated extension ProtoProposalReply: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoDecisionRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDecisionRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DecisionRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}proposal\0")
 
@@ -740,14 +740,14 @@ nonisolated extension ProtoDecisionRequest: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDecisionRequest, rhs: ProtoDecisionRequest) -> Bool {
+  package static func areEqual(lhs: ProtoDecisionRequest, rhs: ProtoDecisionRequest) -> Bool {
     if lhs._proposal != rhs._proposal {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoDecisionReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDecisionReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DecisionReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_accepted\0")
 
@@ -770,14 +770,14 @@ nonisolated extension ProtoDecisionReply: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDecisionReply, rhs: ProtoDecisionReply) -> Bool {
+  package static func areEqual(lhs: ProtoDecisionReply, rhs: ProtoDecisionReply) -> Bool {
     if lhs.isAccepted != rhs.isAccepted {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoWithdrawalRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWithdrawalRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WithdrawalRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}proposal\0\u{1}proposer\0")
 
@@ -804,7 +804,7 @@ nonisolated extension ProtoWithdrawalRequest: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWithdrawalRequest, rhs: ProtoWithdrawalRequest) -> Bool {
+  package static func areEqual(lhs: ProtoWithdrawalRequest, rhs: ProtoWithdrawalRequest) -> Bool {
     if lhs.proposal != rhs.proposal {return false}
     if lhs.proposer != rhs.proposer {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -812,7 +812,7 @@ nonisolated extension ProtoWithdrawalRequest: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoWithdrawalReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWithdrawalReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WithdrawalReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -825,7 +825,7 @@ nonisolated extension ProtoWithdrawalReply: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWithdrawalReply, rhs: ProtoWithdrawalReply) -> Bool {
+  package static func areEqual(lhs: ProtoWithdrawalReply, rhs: ProtoWithdrawalReply) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -530,7 +530,7 @@ nonisolated extension ProtoEntityKind: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ENTITY_KIND_UNKNOWN\0\u{1}ENTITY_KIND_USER\0\u{1}ENTITY_KIND_GROUP\0\u{1}ENTITY_KIND_ROLE\0\u{1}ENTITY_KIND_POLICY\0\u{1}ENTITY_KIND_PROVIDER\0")
 }
 
-nonisolated extension ProtoIAMTag: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoIAMTag: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".IAMTag"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}value\0")
 
@@ -557,7 +557,7 @@ nonisolated extension ProtoIAMTag: SwiftProtobuf.Message, SwiftProtobuf._Message
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoIAMTag, rhs: ProtoIAMTag) -> Bool {
+  package static func areEqual(lhs: ProtoIAMTag, rhs: ProtoIAMTag) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.value != rhs.value {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -565,7 +565,7 @@ nonisolated extension ProtoIAMTag: SwiftProtobuf.Message, SwiftProtobuf._Message
   }
 }
 
-nonisolated extension ProtoInlinePolicy: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoInlinePolicy: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".InlinePolicy"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}document\0")
 
@@ -592,7 +592,7 @@ nonisolated extension ProtoInlinePolicy: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoInlinePolicy, rhs: ProtoInlinePolicy) -> Bool {
+  package static func areEqual(lhs: ProtoInlinePolicy, rhs: ProtoInlinePolicy) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.document != rhs.document {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -600,7 +600,7 @@ nonisolated extension ProtoInlinePolicy: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoPolicyVersion: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPolicyVersion: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PolicyVersion"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{1}document\0\u{3}created_ms\0\u{3}minio_source\0")
 
@@ -635,7 +635,7 @@ nonisolated extension ProtoPolicyVersion: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPolicyVersion, rhs: ProtoPolicyVersion) -> Bool {
+  package static func areEqual(lhs: ProtoPolicyVersion, rhs: ProtoPolicyVersion) -> Bool {
     if lhs.number != rhs.number {return false}
     if lhs.document != rhs.document {return false}
     if lhs.createdMs != rhs.createdMs {return false}
@@ -645,7 +645,7 @@ nonisolated extension ProtoPolicyVersion: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoMinIOEntity: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMinIOEntity: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MinIOEntity"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}origin\0\u{3}is_root\0")
 
@@ -676,7 +676,7 @@ nonisolated extension ProtoMinIOEntity: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMinIOEntity, rhs: ProtoMinIOEntity) -> Bool {
+  package static func areEqual(lhs: ProtoMinIOEntity, rhs: ProtoMinIOEntity) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.origin != rhs.origin {return false}
     if lhs.isRoot != rhs.isRoot {return false}
@@ -689,7 +689,7 @@ nonisolated extension ProtoMinIOEntity.Origin: SwiftProtobuf._ProtoNameProviding
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ORIGIN_ARCHIVE\0\u{1}ORIGIN_ADMIN_API\0\u{1}ORIGIN_CANNED\0")
 }
 
-nonisolated extension ProtoClaimMapping: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoClaimMapping: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ClaimMapping"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}claim\0\u{1}value\0\u{1}policies\0\u{1}groups\0")
 
@@ -724,7 +724,7 @@ nonisolated extension ProtoClaimMapping: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoClaimMapping, rhs: ProtoClaimMapping) -> Bool {
+  package static func areEqual(lhs: ProtoClaimMapping, rhs: ProtoClaimMapping) -> Bool {
     if lhs.claim != rhs.claim {return false}
     if lhs.value != rhs.value {return false}
     if lhs.policies != rhs.policies {return false}
@@ -734,7 +734,7 @@ nonisolated extension ProtoClaimMapping: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoConsoleSignIn: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoConsoleSignIn: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ConsoleSignIn"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}client_id\0\u{3}display_name\0\u{1}scopes\0\u{3}encrypted_client_secret\0")
 
@@ -769,7 +769,7 @@ nonisolated extension ProtoConsoleSignIn: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoConsoleSignIn, rhs: ProtoConsoleSignIn) -> Bool {
+  package static func areEqual(lhs: ProtoConsoleSignIn, rhs: ProtoConsoleSignIn) -> Bool {
     if lhs.clientID != rhs.clientID {return false}
     if lhs.displayName != rhs.displayName {return false}
     if lhs.scopes != rhs.scopes {return false}
@@ -779,7 +779,7 @@ nonisolated extension ProtoConsoleSignIn: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoOIDCProvider: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoOIDCProvider: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".OIDCProvider"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}url\0\u{3}client_ids\0\u{1}thumbprints\0\u{1}mappings\0\u{3}policy_claim\0\u{1}console\0\u{3}ca_certificates\0\u{3}jwks_url\0")
 
@@ -834,7 +834,7 @@ nonisolated extension ProtoOIDCProvider: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoOIDCProvider, rhs: ProtoOIDCProvider) -> Bool {
+  package static func areEqual(lhs: ProtoOIDCProvider, rhs: ProtoOIDCProvider) -> Bool {
     if lhs.url != rhs.url {return false}
     if lhs.clientIds != rhs.clientIds {return false}
     if lhs.thumbprints != rhs.thumbprints {return false}
@@ -848,7 +848,7 @@ nonisolated extension ProtoOIDCProvider: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoIAMEntity: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoIAMEntity: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".IAMEntity"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}account\0\u{1}kind\0\u{1}name\0\u{1}path\0\u{3}created_ms\0\u{1}summary\0\u{1}tags\0\u{3}inline_policies\0\u{3}attached_policies\0\u{1}groups\0\u{3}trust_policy\0\u{3}max_session_seconds\0\u{1}versions\0\u{3}default_version\0\u{3}last_version\0\u{1}provider\0\u{1}minio\0")
 
@@ -1005,7 +1005,7 @@ nonisolated extension ProtoIAMEntity: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoIAMEntity, rhs: ProtoIAMEntity) -> Bool {
+  package static func areEqual(lhs: ProtoIAMEntity, rhs: ProtoIAMEntity) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1037,7 +1037,7 @@ nonisolated extension ProtoIAMEntity: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoChangeIAM: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangeIAM: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeIAM"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}account\0\u{1}timeline\0\u{3}if_revision\0\u{1}put\0\u{1}delete\0")
 
@@ -1076,7 +1076,7 @@ nonisolated extension ProtoChangeIAM: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangeIAM, rhs: ProtoChangeIAM) -> Bool {
+  package static func areEqual(lhs: ProtoChangeIAM, rhs: ProtoChangeIAM) -> Bool {
     if lhs.account != rhs.account {return false}
     if lhs.timeline != rhs.timeline {return false}
     if lhs.ifRevision != rhs.ifRevision {return false}
@@ -1087,7 +1087,7 @@ nonisolated extension ProtoChangeIAM: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoGetIAMChanges: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetIAMChanges: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetIAMChanges"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}since\0")
 
@@ -1110,14 +1110,14 @@ nonisolated extension ProtoGetIAMChanges: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetIAMChanges, rhs: ProtoGetIAMChanges) -> Bool {
+  package static func areEqual(lhs: ProtoGetIAMChanges, rhs: ProtoGetIAMChanges) -> Bool {
     if lhs.since != rhs.since {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoDeletedEntity: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeletedEntity: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeletedEntity"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}account\0\u{1}id\0")
 
@@ -1144,7 +1144,7 @@ nonisolated extension ProtoDeletedEntity: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeletedEntity, rhs: ProtoDeletedEntity) -> Bool {
+  package static func areEqual(lhs: ProtoDeletedEntity, rhs: ProtoDeletedEntity) -> Bool {
     if lhs.account != rhs.account {return false}
     if lhs.id != rhs.id {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1152,7 +1152,7 @@ nonisolated extension ProtoDeletedEntity: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoIAMChanges: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoIAMChanges: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".IAMChanges"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}entities\0\u{1}deleted\0\u{1}timeline\0\u{1}revision\0\u{1}next\0\u{3}pruned_revision\0")
 
@@ -1195,7 +1195,7 @@ nonisolated extension ProtoIAMChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoIAMChanges, rhs: ProtoIAMChanges) -> Bool {
+  package static func areEqual(lhs: ProtoIAMChanges, rhs: ProtoIAMChanges) -> Bool {
     if lhs.entities != rhs.entities {return false}
     if lhs.deleted != rhs.deleted {return false}
     if lhs.timeline != rhs.timeline {return false}
@@ -1207,7 +1207,7 @@ nonisolated extension ProtoIAMChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoTokenClaim: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoTokenClaim: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".TokenClaim"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}values\0")
 
@@ -1234,7 +1234,7 @@ nonisolated extension ProtoTokenClaim: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoTokenClaim, rhs: ProtoTokenClaim) -> Bool {
+  package static func areEqual(lhs: ProtoTokenClaim, rhs: ProtoTokenClaim) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.values != rhs.values {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1242,7 +1242,7 @@ nonisolated extension ProtoTokenClaim: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoRoleSession: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRoleSession: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RoleSession"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}account\0\u{1}role\0\u{1}name\0\u{3}issued_ms\0\u{3}expires_ms\0\u{1}policy\0\u{3}source_key\0\u{3}source_generation\0\u{3}source_check\0\u{1}provider\0\u{1}subject\0\u{1}claims\0\u{1}tags\0\u{3}account_generation\0\u{3}provider_account\0")
 
@@ -1321,7 +1321,7 @@ nonisolated extension ProtoRoleSession: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRoleSession, rhs: ProtoRoleSession) -> Bool {
+  package static func areEqual(lhs: ProtoRoleSession, rhs: ProtoRoleSession) -> Bool {
     if lhs.account != rhs.account {return false}
     if lhs.role != rhs.role {return false}
     if lhs.name != rhs.name {return false}

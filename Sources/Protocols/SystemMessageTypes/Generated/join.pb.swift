@@ -128,7 +128,7 @@ package nonisolated struct ProtoCertificateReply: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoCertificateRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCertificateRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CertificateRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}role\0\u{3}node_name\0\u{3}signing_request\0\u{1}token\0\u{1}certificate\0")
 
@@ -199,7 +199,7 @@ nonisolated extension ProtoCertificateRequest: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCertificateRequest, rhs: ProtoCertificateRequest) -> Bool {
+  package static func areEqual(lhs: ProtoCertificateRequest, rhs: ProtoCertificateRequest) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs.role != rhs.role {return false}
     if lhs.nodeName != rhs.nodeName {return false}
@@ -210,7 +210,7 @@ nonisolated extension ProtoCertificateRequest: SwiftProtobuf.Message, SwiftProto
   }
 }
 
-nonisolated extension ProtoTokenProof: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoTokenProof: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".TokenProof"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}secret\0")
 
@@ -237,7 +237,7 @@ nonisolated extension ProtoTokenProof: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoTokenProof, rhs: ProtoTokenProof) -> Bool {
+  package static func areEqual(lhs: ProtoTokenProof, rhs: ProtoTokenProof) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.secret != rhs.secret {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -245,7 +245,7 @@ nonisolated extension ProtoTokenProof: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoCertificateReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCertificateReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CertificateReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}refusal\0\u{3}is_final\0\u{1}leader\0\u{1}certificate\0\u{1}authorities\0\u{1}cluster\0\u{3}secret_encryption_keys\0")
 
@@ -292,7 +292,7 @@ nonisolated extension ProtoCertificateReply: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCertificateReply, rhs: ProtoCertificateReply) -> Bool {
+  package static func areEqual(lhs: ProtoCertificateReply, rhs: ProtoCertificateReply) -> Bool {
     if lhs.refusal != rhs.refusal {return false}
     if lhs.isFinal != rhs.isFinal {return false}
     if lhs.leader != rhs.leader {return false}

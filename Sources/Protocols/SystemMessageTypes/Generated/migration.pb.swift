@@ -915,7 +915,7 @@ nonisolated extension ProtoMigrationPhase: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0MIGRATION_PHASE_NONE\0\u{1}MIGRATION_PHASE_COPYING\0\u{1}MIGRATION_PHASE_LAST_PASS\0\u{1}MIGRATION_PHASE_CLOSING\0\u{1}MIGRATION_PHASE_CANCELLING\0\u{1}MIGRATION_PHASE_FINISHED\0\u{1}MIGRATION_PHASE_CANCELLED\0")
 }
 
-nonisolated extension ProtoMigrationSource: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationSource: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationSource"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}url\0\u{1}region\0\u{3}ca_certificates\0\u{3}access_key\0\u{3}encrypted_secret\0\u{3}encrypted_token\0\u{3}skips_etag_check\0")
 
@@ -962,7 +962,7 @@ nonisolated extension ProtoMigrationSource: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationSource, rhs: ProtoMigrationSource) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationSource, rhs: ProtoMigrationSource) -> Bool {
     if lhs.url != rhs.url {return false}
     if lhs.region != rhs.region {return false}
     if lhs.caCertificates != rhs.caCertificates {return false}
@@ -975,7 +975,7 @@ nonisolated extension ProtoMigrationSource: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoMigration: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigration: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Migration"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}revision\0\u{1}phase\0\u{1}source\0\u{1}account\0\u{3}takes_all_buckets\0\u{3}bytes_per_second\0\u{1}concurrency\0\u{3}interval_seconds\0\u{3}is_paused\0\u{3}accepts_failures\0\u{1}request\0\u{3}started_ms\0\u{3}ended_ms\0\u{3}detached_buckets\0\u{3}accepts_hidden_keys\0\u{3}hidden_names\0\u{3}has_more_hidden_names\0")
 
@@ -1132,7 +1132,7 @@ nonisolated extension ProtoMigration: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigration, rhs: ProtoMigration) -> Bool {
+  package static func areEqual(lhs: ProtoMigration, rhs: ProtoMigration) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1164,7 +1164,7 @@ nonisolated extension ProtoMigration: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoHiddenName: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoHiddenName: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".HiddenName"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}name\0\u{1}version\0")
 
@@ -1195,7 +1195,7 @@ nonisolated extension ProtoHiddenName: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoHiddenName, rhs: ProtoHiddenName) -> Bool {
+  package static func areEqual(lhs: ProtoHiddenName, rhs: ProtoHiddenName) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.name != rhs.name {return false}
     if lhs.version != rhs.version {return false}
@@ -1204,7 +1204,7 @@ nonisolated extension ProtoHiddenName: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoMigrationOrigin: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationOrigin: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationOrigin"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}url\0\u{3}source_created_ms\0\u{1}applied\0\u{3}hidden_names\0")
 
@@ -1239,7 +1239,7 @@ nonisolated extension ProtoMigrationOrigin: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationOrigin, rhs: ProtoMigrationOrigin) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationOrigin, rhs: ProtoMigrationOrigin) -> Bool {
     if lhs.url != rhs.url {return false}
     if lhs.sourceCreatedMs != rhs.sourceCreatedMs {return false}
     if lhs.applied != rhs.applied {return false}
@@ -1249,7 +1249,7 @@ nonisolated extension ProtoMigrationOrigin: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoMigrationCounts: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationCounts: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationCounts"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versions\0\u{1}bytes\0\u{1}copied\0\u{3}copied_bytes\0\u{1}updated\0\u{1}removed\0\u{1}failed\0")
 
@@ -1296,7 +1296,7 @@ nonisolated extension ProtoMigrationCounts: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationCounts, rhs: ProtoMigrationCounts) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationCounts, rhs: ProtoMigrationCounts) -> Bool {
     if lhs.versions != rhs.versions {return false}
     if lhs.bytes != rhs.bytes {return false}
     if lhs.copied != rhs.copied {return false}
@@ -1309,7 +1309,7 @@ nonisolated extension ProtoMigrationCounts: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoMigrationPass: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationPass: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationPass"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}number\0\u{1}request\0\u{3}started_ms\0\u{3}finished_ms\0\u{1}counts\0\u{3}failed_buckets\0")
 
@@ -1356,7 +1356,7 @@ nonisolated extension ProtoMigrationPass: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationPass, rhs: ProtoMigrationPass) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationPass, rhs: ProtoMigrationPass) -> Bool {
     if lhs.number != rhs.number {return false}
     if lhs.request != rhs.request {return false}
     if lhs.startedMs != rhs.startedMs {return false}
@@ -1368,7 +1368,7 @@ nonisolated extension ProtoMigrationPass: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoMigrationSize: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationSize: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationSize"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}versions\0\u{1}bytes\0")
 
@@ -1395,7 +1395,7 @@ nonisolated extension ProtoMigrationSize: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationSize, rhs: ProtoMigrationSize) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationSize, rhs: ProtoMigrationSize) -> Bool {
     if lhs.versions != rhs.versions {return false}
     if lhs.bytes != rhs.bytes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1403,7 +1403,7 @@ nonisolated extension ProtoMigrationSize: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoMigrationProgress: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationProgress: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationProgress"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}pass\0\u{3}last_pass\0\u{1}total\0\u{1}copied\0\u{1}failures\0\u{3}failed_buckets\0\u{3}bytes_per_second\0\u{3}versions_per_second\0\u{1}obstacle\0\u{3}obstacle_since_ms\0\u{3}opened_request\0\u{3}succeeded_ms\0\u{3}obstacle_kind\0")
 
@@ -1530,7 +1530,7 @@ nonisolated extension ProtoMigrationProgress: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationProgress, rhs: ProtoMigrationProgress) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationProgress, rhs: ProtoMigrationProgress) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1561,7 +1561,7 @@ nonisolated extension ProtoMigrationProgress.ObstacleKind: SwiftProtobuf._ProtoN
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0OBSTACLE_KIND_UNSPECIFIED\0\u{1}OBSTACLE_KIND_OTHER\0\u{1}OBSTACLE_KIND_PAUSED\0\u{1}OBSTACLE_KIND_LACKS_SPACE\0")
 }
 
-nonisolated extension ProtoMigrationLease: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationLease: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationLease"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}owner\0\u{1}token\0\u{1}renewals\0")
 
@@ -1592,7 +1592,7 @@ nonisolated extension ProtoMigrationLease: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationLease, rhs: ProtoMigrationLease) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationLease, rhs: ProtoMigrationLease) -> Bool {
     if lhs.owner != rhs.owner {return false}
     if lhs.token != rhs.token {return false}
     if lhs.renewals != rhs.renewals {return false}
@@ -1601,7 +1601,7 @@ nonisolated extension ProtoMigrationLease: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoMigrationState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationState: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationState"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}migration\0\u{1}progress\0\u{1}lease\0\u{3}bucket_count\0")
 
@@ -1640,7 +1640,7 @@ nonisolated extension ProtoMigrationState: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationState, rhs: ProtoMigrationState) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationState, rhs: ProtoMigrationState) -> Bool {
     if lhs._migration != rhs._migration {return false}
     if lhs._progress != rhs._progress {return false}
     if lhs._lease != rhs._lease {return false}
@@ -1650,7 +1650,7 @@ nonisolated extension ProtoMigrationState: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationBucket"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}stage\0\u{3}source_created_ms\0\u{1}pass\0\u{1}cursor\0\u{1}counts\0\u{3}is_pass_over\0\u{1}total\0\u{1}copied\0\u{3}last_failed\0\u{1}problem\0\u{1}notice\0\u{1}recopied\0")
 
@@ -1783,7 +1783,7 @@ nonisolated extension ProtoMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationBucket, rhs: ProtoMigrationBucket) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationBucket, rhs: ProtoMigrationBucket) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -1815,7 +1815,7 @@ nonisolated extension ProtoMigrationBucket.Stage: SwiftProtobuf._ProtoNameProvid
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0STAGE_PLANNED\0\u{1}STAGE_OPEN\0\u{1}STAGE_CLOSED\0")
 }
 
-nonisolated extension ProtoMigrationSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationSettings: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationSettings"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}applied\0\u{1}omissions\0")
 
@@ -1846,7 +1846,7 @@ nonisolated extension ProtoMigrationSettings: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationSettings, rhs: ProtoMigrationSettings) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationSettings, rhs: ProtoMigrationSettings) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.applied != rhs.applied {return false}
     if lhs.omissions != rhs.omissions {return false}
@@ -1855,7 +1855,7 @@ nonisolated extension ProtoMigrationSettings: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoMigrationSettings.Omission: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationSettings.Omission: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = ProtoMigrationSettings.protoMessageName + ".Omission"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}subject\0\u{1}reason\0")
 
@@ -1882,7 +1882,7 @@ nonisolated extension ProtoMigrationSettings.Omission: SwiftProtobuf.Message, Sw
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationSettings.Omission, rhs: ProtoMigrationSettings.Omission) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationSettings.Omission, rhs: ProtoMigrationSettings.Omission) -> Bool {
     if lhs.subject != rhs.subject {return false}
     if lhs.reason != rhs.reason {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1890,7 +1890,7 @@ nonisolated extension ProtoMigrationSettings.Omission: SwiftProtobuf.Message, Sw
   }
 }
 
-nonisolated extension ProtoMigrationFailure: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationFailure: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationFailure"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}version\0\u{1}reason\0\u{1}pass\0")
 
@@ -1929,7 +1929,7 @@ nonisolated extension ProtoMigrationFailure: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationFailure, rhs: ProtoMigrationFailure) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationFailure, rhs: ProtoMigrationFailure) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.key != rhs.key {return false}
     if lhs.version != rhs.version {return false}
@@ -1940,7 +1940,7 @@ nonisolated extension ProtoMigrationFailure: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoPutMigration: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPutMigration: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PutMigration"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}migration\0\u{3}add_buckets\0")
 
@@ -1971,7 +1971,7 @@ nonisolated extension ProtoPutMigration: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPutMigration, rhs: ProtoPutMigration) -> Bool {
+  package static func areEqual(lhs: ProtoPutMigration, rhs: ProtoPutMigration) -> Bool {
     if lhs._migration != rhs._migration {return false}
     if lhs.addBuckets != rhs.addBuckets {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1979,7 +1979,7 @@ nonisolated extension ProtoPutMigration: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoAcquireMigration: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoAcquireMigration: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AcquireMigration"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}migration\0\u{1}lease\0")
 
@@ -2010,7 +2010,7 @@ nonisolated extension ProtoAcquireMigration: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoAcquireMigration, rhs: ProtoAcquireMigration) -> Bool {
+  package static func areEqual(lhs: ProtoAcquireMigration, rhs: ProtoAcquireMigration) -> Bool {
     if lhs.migration != rhs.migration {return false}
     if lhs._lease != rhs._lease {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -2018,7 +2018,7 @@ nonisolated extension ProtoAcquireMigration: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoRecordMigration: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRecordMigration: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RecordMigration"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}token\0\u{1}progress\0\u{1}buckets\0\u{1}failures\0\u{1}settings\0\u{3}drop_buckets\0\u{1}releases\0")
 
@@ -2069,7 +2069,7 @@ nonisolated extension ProtoRecordMigration: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRecordMigration, rhs: ProtoRecordMigration) -> Bool {
+  package static func areEqual(lhs: ProtoRecordMigration, rhs: ProtoRecordMigration) -> Bool {
     if lhs.token != rhs.token {return false}
     if lhs._progress != rhs._progress {return false}
     if lhs.buckets != rhs.buckets {return false}
@@ -2082,7 +2082,7 @@ nonisolated extension ProtoRecordMigration: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoGetMigration: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetMigration: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetMigration"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -2095,13 +2095,13 @@ nonisolated extension ProtoGetMigration: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetMigration, rhs: ProtoGetMigration) -> Bool {
+  package static func areEqual(lhs: ProtoGetMigration, rhs: ProtoGetMigration) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoGetMigrationSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetMigrationSettings: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetMigrationSettings"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0")
 
@@ -2124,14 +2124,14 @@ nonisolated extension ProtoGetMigrationSettings: SwiftProtobuf.Message, SwiftPro
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetMigrationSettings, rhs: ProtoGetMigrationSettings) -> Bool {
+  package static func areEqual(lhs: ProtoGetMigrationSettings, rhs: ProtoGetMigrationSettings) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoListMigrationBuckets: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListMigrationBuckets: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListMigrationBuckets"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}after\0")
 
@@ -2154,14 +2154,14 @@ nonisolated extension ProtoListMigrationBuckets: SwiftProtobuf.Message, SwiftPro
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListMigrationBuckets, rhs: ProtoListMigrationBuckets) -> Bool {
+  package static func areEqual(lhs: ProtoListMigrationBuckets, rhs: ProtoListMigrationBuckets) -> Bool {
     if lhs.after != rhs.after {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoMigrationBucketList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationBucketList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationBucketList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}buckets\0\u{1}settings\0\u{3}is_truncated\0")
 
@@ -2192,7 +2192,7 @@ nonisolated extension ProtoMigrationBucketList: SwiftProtobuf.Message, SwiftProt
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationBucketList, rhs: ProtoMigrationBucketList) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationBucketList, rhs: ProtoMigrationBucketList) -> Bool {
     if lhs.buckets != rhs.buckets {return false}
     if lhs.settings != rhs.settings {return false}
     if lhs.isTruncated != rhs.isTruncated {return false}
@@ -2201,7 +2201,7 @@ nonisolated extension ProtoMigrationBucketList: SwiftProtobuf.Message, SwiftProt
   }
 }
 
-nonisolated extension ProtoListMigrationFailures: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListMigrationFailures: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListMigrationFailures"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}after\0")
 
@@ -2224,14 +2224,14 @@ nonisolated extension ProtoListMigrationFailures: SwiftProtobuf.Message, SwiftPr
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListMigrationFailures, rhs: ProtoListMigrationFailures) -> Bool {
+  package static func areEqual(lhs: ProtoListMigrationFailures, rhs: ProtoListMigrationFailures) -> Bool {
     if lhs.after != rhs.after {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoMigrationFailureList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMigrationFailureList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MigrationFailureList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failures\0\u{1}next\0")
 
@@ -2258,7 +2258,7 @@ nonisolated extension ProtoMigrationFailureList: SwiftProtobuf.Message, SwiftPro
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMigrationFailureList, rhs: ProtoMigrationFailureList) -> Bool {
+  package static func areEqual(lhs: ProtoMigrationFailureList, rhs: ProtoMigrationFailureList) -> Bool {
     if lhs.failures != rhs.failures {return false}
     if lhs.next != rhs.next {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}

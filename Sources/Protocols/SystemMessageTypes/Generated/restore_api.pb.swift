@@ -155,7 +155,7 @@ package nonisolated struct ProtoRestoreReply: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoChunkToRestore: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChunkToRestore: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChunkToRestore"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}ciphertext\0\u{3}plain_bytes\0\u{1}position\0\u{3}body_bytes\0\u{3}data_key\0\u{1}key\0\u{1}upload\0\u{1}part\0\u{3}content_type\0")
 
@@ -214,7 +214,7 @@ nonisolated extension ProtoChunkToRestore: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChunkToRestore, rhs: ProtoChunkToRestore) -> Bool {
+  package static func areEqual(lhs: ProtoChunkToRestore, rhs: ProtoChunkToRestore) -> Bool {
     if lhs.ciphertext != rhs.ciphertext {return false}
     if lhs.plainBytes != rhs.plainBytes {return false}
     if lhs.position != rhs.position {return false}
@@ -229,7 +229,7 @@ nonisolated extension ProtoChunkToRestore: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoRestoreRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRestoreRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoreRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}change\0\u{3}bucket_name\0\u{1}command\0\u{1}documents\0\u{1}consumers\0\u{1}chunks\0")
 
@@ -276,7 +276,7 @@ nonisolated extension ProtoRestoreRequest: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRestoreRequest, rhs: ProtoRestoreRequest) -> Bool {
+  package static func areEqual(lhs: ProtoRestoreRequest, rhs: ProtoRestoreRequest) -> Bool {
     if lhs._change != rhs._change {return false}
     if lhs.bucketName != rhs.bucketName {return false}
     if lhs._command != rhs._command {return false}
@@ -288,7 +288,7 @@ nonisolated extension ProtoRestoreRequest: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoRestoreReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRestoreReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoreReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}buckets\0\u{1}state\0\u{1}chunks\0\u{3}feature_version\0")
 
@@ -331,7 +331,7 @@ nonisolated extension ProtoRestoreReply: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRestoreReply, rhs: ProtoRestoreReply) -> Bool {
+  package static func areEqual(lhs: ProtoRestoreReply, rhs: ProtoRestoreReply) -> Bool {
     if lhs._cluster != rhs._cluster {return false}
     if lhs.buckets != rhs.buckets {return false}
     if lhs._state != rhs._state {return false}

@@ -157,7 +157,7 @@ package nonisolated struct ProtoScrubReply: @unchecked Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoScrubRound: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoScrubRound: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ScrubRound"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}started_ms\0\u{3}finished_ms\0\u{3}is_requested\0\u{1}chunks\0\u{1}bytes\0\u{1}corrupt\0\u{1}repaired\0\u{1}position\0")
 
@@ -208,7 +208,7 @@ nonisolated extension ProtoScrubRound: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoScrubRound, rhs: ProtoScrubRound) -> Bool {
+  package static func areEqual(lhs: ProtoScrubRound, rhs: ProtoScrubRound) -> Bool {
     if lhs.startedMs != rhs.startedMs {return false}
     if lhs.finishedMs != rhs.finishedMs {return false}
     if lhs.isRequested != rhs.isRequested {return false}
@@ -222,7 +222,7 @@ nonisolated extension ProtoScrubRound: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoScrubState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoScrubState: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ScrubState"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}current\0\u{1}last\0")
 
@@ -253,7 +253,7 @@ nonisolated extension ProtoScrubState: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoScrubState, rhs: ProtoScrubState) -> Bool {
+  package static func areEqual(lhs: ProtoScrubState, rhs: ProtoScrubState) -> Bool {
     if lhs._current != rhs._current {return false}
     if lhs._last != rhs._last {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -261,7 +261,7 @@ nonisolated extension ProtoScrubState: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoScrubRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoScrubRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ScrubRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}start\0")
 
@@ -284,14 +284,14 @@ nonisolated extension ProtoScrubRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoScrubRequest, rhs: ProtoScrubRequest) -> Bool {
+  package static func areEqual(lhs: ProtoScrubRequest, rhs: ProtoScrubRequest) -> Bool {
     if lhs.start != rhs.start {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoScrubReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoScrubReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ScrubReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}state\0\u{3}is_running\0\u{3}stored_chunks\0\u{3}corrupt_chunks\0\u{3}interval_ms\0\u{3}bytes_per_second\0")
 
@@ -376,7 +376,7 @@ nonisolated extension ProtoScrubReply: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoScrubReply, rhs: ProtoScrubReply) -> Bool {
+  package static func areEqual(lhs: ProtoScrubReply, rhs: ProtoScrubReply) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0

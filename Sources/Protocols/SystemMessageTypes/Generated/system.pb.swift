@@ -3368,7 +3368,7 @@ nonisolated extension ProtoPinState: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0PIN_STATE_HELD\0\u{1}PIN_STATE_EXPIRED\0\u{1}PIN_STATE_LOW_SPACE\0\u{1}PIN_STATE_NONE\0")
 }
 
-nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoNode: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Node"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{1}role\0\u{1}address\0\u{1}zone\0\u{3}capacity_bytes\0\u{1}membership\0\u{3}joined_ms\0\u{1}version\0\u{3}feature_version_max\0\u{3}was_draining\0\u{3}upgrade_ready_ms\0\u{1}machine\0\u{1}disk\0")
 
@@ -3443,7 +3443,7 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoNode, rhs: ProtoNode) -> Bool {
+  package static func areEqual(lhs: ProtoNode, rhs: ProtoNode) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.name != rhs.name {return false}
     if lhs.role != rhs.role {return false}
@@ -3463,7 +3463,7 @@ nonisolated extension ProtoNode: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
   }
 }
 
-nonisolated extension ProtoPartitionNodes: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPartitionNodes: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PartitionNodes"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}partition\0\u{1}nodes\0\u{1}next\0")
 
@@ -3494,7 +3494,7 @@ nonisolated extension ProtoPartitionNodes: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPartitionNodes, rhs: ProtoPartitionNodes) -> Bool {
+  package static func areEqual(lhs: ProtoPartitionNodes, rhs: ProtoPartitionNodes) -> Bool {
     if lhs.partition != rhs.partition {return false}
     if lhs.nodes != rhs.nodes {return false}
     if lhs.next != rhs.next {return false}
@@ -3503,7 +3503,7 @@ nonisolated extension ProtoPartitionNodes: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoBucketRestore: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBucketRestore: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BucketRestore"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backup\0\u{1}source\0\u{3}is_whole\0\u{3}drops_access\0")
 
@@ -3538,7 +3538,7 @@ nonisolated extension ProtoBucketRestore: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBucketRestore, rhs: ProtoBucketRestore) -> Bool {
+  package static func areEqual(lhs: ProtoBucketRestore, rhs: ProtoBucketRestore) -> Bool {
     if lhs.backup != rhs.backup {return false}
     if lhs.source != rhs.source {return false}
     if lhs.isWhole != rhs.isWhole {return false}
@@ -3548,7 +3548,7 @@ nonisolated extension ProtoBucketRestore: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoClusterRestore: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoClusterRestore: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ClusterRestore"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backup\0\u{1}records\0\u{3}is_finished\0")
 
@@ -3579,7 +3579,7 @@ nonisolated extension ProtoClusterRestore: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoClusterRestore, rhs: ProtoClusterRestore) -> Bool {
+  package static func areEqual(lhs: ProtoClusterRestore, rhs: ProtoClusterRestore) -> Bool {
     if lhs.backup != rhs.backup {return false}
     if lhs.records != rhs.records {return false}
     if lhs.isFinished != rhs.isFinished {return false}
@@ -3588,7 +3588,7 @@ nonisolated extension ProtoClusterRestore: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBucket: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Bucket"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}name\0\u{3}created_ms\0\u{1}owner\0\u{3}documents_revision\0\u{3}is_configured\0\u{3}omits_default_ownership\0\u{3}omits_default_block\0\u{3}has_lifecycle\0\u{3}erasure_profile\0\u{1}migration\0\u{3}allows_foreign_versions\0\u{1}restore\0\u{3}migration_origin\0")
 
@@ -3721,7 +3721,7 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBucket, rhs: ProtoBucket) -> Bool {
+  package static func areEqual(lhs: ProtoBucket, rhs: ProtoBucket) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -3749,7 +3749,7 @@ nonisolated extension ProtoBucket: SwiftProtobuf.Message, SwiftProtobuf._Message
   }
 }
 
-nonisolated extension ProtoUser: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoUser: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".User"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}email\0\u{3}is_enabled\0\u{3}created_ms\0\u{3}session_generation\0\u{2}#limits\0")
 
@@ -3796,7 +3796,7 @@ nonisolated extension ProtoUser: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoUser, rhs: ProtoUser) -> Bool {
+  package static func areEqual(lhs: ProtoUser, rhs: ProtoUser) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.email != rhs.email {return false}
     if lhs.isEnabled != rhs.isEnabled {return false}
@@ -3808,7 +3808,7 @@ nonisolated extension ProtoUser: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
   }
 }
 
-nonisolated extension ProtoDocument: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDocument: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Document"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}kind\0\u{1}content\0")
 
@@ -3835,7 +3835,7 @@ nonisolated extension ProtoDocument: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDocument, rhs: ProtoDocument) -> Bool {
+  package static func areEqual(lhs: ProtoDocument, rhs: ProtoDocument) -> Bool {
     if lhs.kind != rhs.kind {return false}
     if lhs.content != rhs.content {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -3843,7 +3843,7 @@ nonisolated extension ProtoDocument: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AccessKey"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}encrypted_secret\0\u{3}is_enabled\0\u{1}label\0\u{3}created_ms\0\u{3}expires_ms\0\u{3}last_used_ms\0\u{1}user\0\u{3}policy_revision\0\u{3}session_generation\0\u{3}iam_user\0\u{1}name\0\u{1}summary\0\u{3}is_self_named\0")
 
@@ -3918,7 +3918,7 @@ nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoAccessKey, rhs: ProtoAccessKey) -> Bool {
+  package static func areEqual(lhs: ProtoAccessKey, rhs: ProtoAccessKey) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.encryptedSecret != rhs.encryptedSecret {return false}
     if lhs.isEnabled != rhs.isEnabled {return false}
@@ -3938,7 +3938,7 @@ nonisolated extension ProtoAccessKey: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoJoinToken: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoJoinToken: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".JoinToken"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}secret_hash\0\u{1}role\0\u{3}created_ms\0\u{3}expires_ms\0\u{1}label\0\u{3}is_revoked\0")
 
@@ -3985,7 +3985,7 @@ nonisolated extension ProtoJoinToken: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoJoinToken, rhs: ProtoJoinToken) -> Bool {
+  package static func areEqual(lhs: ProtoJoinToken, rhs: ProtoJoinToken) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.secretHash != rhs.secretHash {return false}
     if lhs.role != rhs.role {return false}
@@ -3998,7 +3998,7 @@ nonisolated extension ProtoJoinToken: SwiftProtobuf.Message, SwiftProtobuf._Mess
   }
 }
 
-nonisolated extension ProtoRangeBounds: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRangeBounds: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RangeBounds"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{3}start_bucket\0\u{3}start_key\0")
 
@@ -4029,7 +4029,7 @@ nonisolated extension ProtoRangeBounds: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRangeBounds, rhs: ProtoRangeBounds) -> Bool {
+  package static func areEqual(lhs: ProtoRangeBounds, rhs: ProtoRangeBounds) -> Bool {
     if lhs.range != rhs.range {return false}
     if lhs.startBucket != rhs.startBucket {return false}
     if lhs.startKey != rhs.startKey {return false}
@@ -4038,7 +4038,7 @@ nonisolated extension ProtoRangeBounds: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSettings: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Settings"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}replication_factor\0\u{3}partition_count\0\u{3}repair_delay_ms\0\u{3}configured_repair_delay_ms\0\u{3}blocks_public_access\0\u{3}default_object_ownership\0\u{3}target_replication_factor\0\u{3}replication_epoch\0\u{3}erasure_profile\0\u{3}initial_erasure_coding\0\u{3}is_erasure_fixed\0\u{4}\u{1d}built_in_limits\0\u{1}restore\0\u{3}undo_window_ms\0\u{3}configured_undo_window_ms\0")
 
@@ -4177,7 +4177,7 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSettings, rhs: ProtoSettings) -> Bool {
+  package static func areEqual(lhs: ProtoSettings, rhs: ProtoSettings) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -4206,7 +4206,7 @@ nonisolated extension ProtoSettings: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoInitializeCluster: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoInitializeCluster: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".InitializeCluster"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cluster\0\u{1}name\0\u{1}settings\0\u{1}ranges\0\u{1}coordinators\0")
 
@@ -4249,7 +4249,7 @@ nonisolated extension ProtoInitializeCluster: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoInitializeCluster, rhs: ProtoInitializeCluster) -> Bool {
+  package static func areEqual(lhs: ProtoInitializeCluster, rhs: ProtoInitializeCluster) -> Bool {
     if lhs.cluster != rhs.cluster {return false}
     if lhs.name != rhs.name {return false}
     if lhs._settings != rhs._settings {return false}
@@ -4260,7 +4260,7 @@ nonisolated extension ProtoInitializeCluster: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoPutNode: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPutNode: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PutNode"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0")
 
@@ -4287,14 +4287,14 @@ nonisolated extension ProtoPutNode: SwiftProtobuf.Message, SwiftProtobuf._Messag
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPutNode, rhs: ProtoPutNode) -> Bool {
+  package static func areEqual(lhs: ProtoPutNode, rhs: ProtoPutNode) -> Bool {
     if lhs._node != rhs._node {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoSetMembership: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetMembership: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetMembership"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}membership\0")
 
@@ -4321,7 +4321,7 @@ nonisolated extension ProtoSetMembership: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetMembership, rhs: ProtoSetMembership) -> Bool {
+  package static func areEqual(lhs: ProtoSetMembership, rhs: ProtoSetMembership) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs.membership != rhs.membership {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -4329,7 +4329,7 @@ nonisolated extension ProtoSetMembership: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoCreateBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCreateBucket: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CreateBucket"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}id\0\u{1}owner\0\u{1}documents\0")
 
@@ -4364,7 +4364,7 @@ nonisolated extension ProtoCreateBucket: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCreateBucket, rhs: ProtoCreateBucket) -> Bool {
+  package static func areEqual(lhs: ProtoCreateBucket, rhs: ProtoCreateBucket) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.id != rhs.id {return false}
     if lhs.owner != rhs.owner {return false}
@@ -4374,7 +4374,7 @@ nonisolated extension ProtoCreateBucket: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoChangeBucketDocuments: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangeBucketDocuments: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeBucketDocuments"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}put\0\u{1}delete\0\u{3}if_revision\0\u{3}allows_foreign_versions\0")
 
@@ -4417,7 +4417,7 @@ nonisolated extension ProtoChangeBucketDocuments: SwiftProtobuf.Message, SwiftPr
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangeBucketDocuments, rhs: ProtoChangeBucketDocuments) -> Bool {
+  package static func areEqual(lhs: ProtoChangeBucketDocuments, rhs: ProtoChangeBucketDocuments) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs.put != rhs.put {return false}
     if lhs.delete != rhs.delete {return false}
@@ -4428,7 +4428,7 @@ nonisolated extension ProtoChangeBucketDocuments: SwiftProtobuf.Message, SwiftPr
   }
 }
 
-nonisolated extension ProtoCreateUser: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCreateUser: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CreateUser"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}email\0\u{3}reuses_name\0")
 
@@ -4459,7 +4459,7 @@ nonisolated extension ProtoCreateUser: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCreateUser, rhs: ProtoCreateUser) -> Bool {
+  package static func areEqual(lhs: ProtoCreateUser, rhs: ProtoCreateUser) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.email != rhs.email {return false}
     if lhs.reusesName != rhs.reusesName {return false}
@@ -4468,7 +4468,7 @@ nonisolated extension ProtoCreateUser: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoSetUserEnabled: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetUserEnabled: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetUserEnabled"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{3}is_enabled\0")
 
@@ -4495,7 +4495,7 @@ nonisolated extension ProtoSetUserEnabled: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetUserEnabled, rhs: ProtoSetUserEnabled) -> Bool {
+  package static func areEqual(lhs: ProtoSetUserEnabled, rhs: ProtoSetUserEnabled) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.isEnabled != rhs.isEnabled {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -4503,7 +4503,7 @@ nonisolated extension ProtoSetUserEnabled: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoDeleteUser: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeleteUser: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteUser"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0")
 
@@ -4526,14 +4526,14 @@ nonisolated extension ProtoDeleteUser: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeleteUser, rhs: ProtoDeleteUser) -> Bool {
+  package static func areEqual(lhs: ProtoDeleteUser, rhs: ProtoDeleteUser) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoCreateAccessKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCreateAccessKey: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CreateAccessKey"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}policy\0\u{1}replaces\0")
 
@@ -4600,7 +4600,7 @@ nonisolated extension ProtoCreateAccessKey: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCreateAccessKey, rhs: ProtoCreateAccessKey) -> Bool {
+  package static func areEqual(lhs: ProtoCreateAccessKey, rhs: ProtoCreateAccessKey) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -4617,7 +4617,7 @@ nonisolated extension ProtoCreateAccessKey: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoSetPublicAccessBlocked: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetPublicAccessBlocked: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetPublicAccessBlocked"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_blocked\0")
 
@@ -4640,14 +4640,14 @@ nonisolated extension ProtoSetPublicAccessBlocked: SwiftProtobuf.Message, SwiftP
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetPublicAccessBlocked, rhs: ProtoSetPublicAccessBlocked) -> Bool {
+  package static func areEqual(lhs: ProtoSetPublicAccessBlocked, rhs: ProtoSetPublicAccessBlocked) -> Bool {
     if lhs.isBlocked != rhs.isBlocked {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoSetDefaultOwnership: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetDefaultOwnership: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetDefaultOwnership"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}ownership\0")
 
@@ -4670,14 +4670,14 @@ nonisolated extension ProtoSetDefaultOwnership: SwiftProtobuf.Message, SwiftProt
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetDefaultOwnership, rhs: ProtoSetDefaultOwnership) -> Bool {
+  package static func areEqual(lhs: ProtoSetDefaultOwnership, rhs: ProtoSetDefaultOwnership) -> Bool {
     if lhs.ownership != rhs.ownership {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoDeleteBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeleteBucket: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteBucket"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0")
 
@@ -4700,14 +4700,14 @@ nonisolated extension ProtoDeleteBucket: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeleteBucket, rhs: ProtoDeleteBucket) -> Bool {
+  package static func areEqual(lhs: ProtoDeleteBucket, rhs: ProtoDeleteBucket) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoPutAccessKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPutAccessKey: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PutAccessKey"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0")
 
@@ -4734,14 +4734,14 @@ nonisolated extension ProtoPutAccessKey: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPutAccessKey, rhs: ProtoPutAccessKey) -> Bool {
+  package static func areEqual(lhs: ProtoPutAccessKey, rhs: ProtoPutAccessKey) -> Bool {
     if lhs._key != rhs._key {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoSetAccessKeyEnabled: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetAccessKeyEnabled: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetAccessKeyEnabled"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}is_enabled\0")
 
@@ -4768,7 +4768,7 @@ nonisolated extension ProtoSetAccessKeyEnabled: SwiftProtobuf.Message, SwiftProt
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetAccessKeyEnabled, rhs: ProtoSetAccessKeyEnabled) -> Bool {
+  package static func areEqual(lhs: ProtoSetAccessKeyEnabled, rhs: ProtoSetAccessKeyEnabled) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.isEnabled != rhs.isEnabled {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -4776,7 +4776,7 @@ nonisolated extension ProtoSetAccessKeyEnabled: SwiftProtobuf.Message, SwiftProt
   }
 }
 
-nonisolated extension ProtoDeleteAccessKey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeleteAccessKey: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteAccessKey"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0")
 
@@ -4799,14 +4799,14 @@ nonisolated extension ProtoDeleteAccessKey: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeleteAccessKey, rhs: ProtoDeleteAccessKey) -> Bool {
+  package static func areEqual(lhs: ProtoDeleteAccessKey, rhs: ProtoDeleteAccessKey) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoSetAccessKeyExpiry: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetAccessKeyExpiry: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetAccessKeyExpiry"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}expires_ms\0")
 
@@ -4833,7 +4833,7 @@ nonisolated extension ProtoSetAccessKeyExpiry: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetAccessKeyExpiry, rhs: ProtoSetAccessKeyExpiry) -> Bool {
+  package static func areEqual(lhs: ProtoSetAccessKeyExpiry, rhs: ProtoSetAccessKeyExpiry) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.expiresMs != rhs.expiresMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -4841,7 +4841,7 @@ nonisolated extension ProtoSetAccessKeyExpiry: SwiftProtobuf.Message, SwiftProto
   }
 }
 
-nonisolated extension ProtoAccessKeyUse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoAccessKeyUse: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AccessKeyUse"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0")
 
@@ -4868,7 +4868,7 @@ nonisolated extension ProtoAccessKeyUse: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoAccessKeyUse, rhs: ProtoAccessKeyUse) -> Bool {
+  package static func areEqual(lhs: ProtoAccessKeyUse, rhs: ProtoAccessKeyUse) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.timeMs != rhs.timeMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -4876,7 +4876,7 @@ nonisolated extension ProtoAccessKeyUse: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoAccessKeyUses: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoAccessKeyUses: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AccessKeyUses"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}uses\0")
 
@@ -4899,14 +4899,14 @@ nonisolated extension ProtoAccessKeyUses: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoAccessKeyUses, rhs: ProtoAccessKeyUses) -> Bool {
+  package static func areEqual(lhs: ProtoAccessKeyUses, rhs: ProtoAccessKeyUses) -> Bool {
     if lhs.uses != rhs.uses {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoPutJoinToken: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPutJoinToken: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PutJoinToken"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}token\0")
 
@@ -4933,14 +4933,14 @@ nonisolated extension ProtoPutJoinToken: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPutJoinToken, rhs: ProtoPutJoinToken) -> Bool {
+  package static func areEqual(lhs: ProtoPutJoinToken, rhs: ProtoPutJoinToken) -> Bool {
     if lhs._token != rhs._token {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRevokeJoinToken: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRevokeJoinToken: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RevokeJoinToken"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0")
 
@@ -4963,14 +4963,14 @@ nonisolated extension ProtoRevokeJoinToken: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRevokeJoinToken, rhs: ProtoRevokeJoinToken) -> Bool {
+  package static func areEqual(lhs: ProtoRevokeJoinToken, rhs: ProtoRevokeJoinToken) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoChangePartitions: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangePartitions: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangePartitions"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}epoch\0\u{1}assign\0\u{1}begin\0\u{1}commit\0\u{1}cancel\0\u{3}is_incomplete\0\u{3}retire_pool\0")
 
@@ -5017,7 +5017,7 @@ nonisolated extension ProtoChangePartitions: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangePartitions, rhs: ProtoChangePartitions) -> Bool {
+  package static func areEqual(lhs: ProtoChangePartitions, rhs: ProtoChangePartitions) -> Bool {
     if lhs.epoch != rhs.epoch {return false}
     if lhs.assign != rhs.assign {return false}
     if lhs.begin != rhs.begin {return false}
@@ -5030,7 +5030,7 @@ nonisolated extension ProtoChangePartitions: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoHold: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoHold: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Hold"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_set\0\u{1}cause\0\u{1}reason\0\u{3}set_ms\0\u{3}released_ms\0")
 
@@ -5069,7 +5069,7 @@ nonisolated extension ProtoHold: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoHold, rhs: ProtoHold) -> Bool {
+  package static func areEqual(lhs: ProtoHold, rhs: ProtoHold) -> Bool {
     if lhs.isSet != rhs.isSet {return false}
     if lhs.cause != rhs.cause {return false}
     if lhs.reason != rhs.reason {return false}
@@ -5080,7 +5080,7 @@ nonisolated extension ProtoHold: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
   }
 }
 
-nonisolated extension ProtoSetHold: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetHold: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetHold"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}reason\0")
 
@@ -5103,14 +5103,14 @@ nonisolated extension ProtoSetHold: SwiftProtobuf.Message, SwiftProtobuf._Messag
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetHold, rhs: ProtoSetHold) -> Bool {
+  package static func areEqual(lhs: ProtoSetHold, rhs: ProtoSetHold) -> Bool {
     if lhs.reason != rhs.reason {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoReleaseHold: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoReleaseHold: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ReleaseHold"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}timeline\0")
 
@@ -5133,14 +5133,14 @@ nonisolated extension ProtoReleaseHold: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoReleaseHold, rhs: ProtoReleaseHold) -> Bool {
+  package static func areEqual(lhs: ProtoReleaseHold, rhs: ProtoReleaseHold) -> Bool {
     if lhs.timeline != rhs.timeline {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoBeginTimeline: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBeginTimeline: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BeginTimeline"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}timeline\0\u{1}cause\0\u{1}reason\0\u{1}remove\0\u{3}sole_coordinator\0")
 
@@ -5219,7 +5219,7 @@ nonisolated extension ProtoBeginTimeline: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBeginTimeline, rhs: ProtoBeginTimeline) -> Bool {
+  package static func areEqual(lhs: ProtoBeginTimeline, rhs: ProtoBeginTimeline) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -5238,7 +5238,7 @@ nonisolated extension ProtoBeginTimeline: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BackupRecord"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{1}target\0\u{3}is_scheduled\0\u{3}interval_ms\0\u{3}started_ms\0\u{3}finished_ms\0\u{1}state\0\u{1}failure\0\u{1}bytes\0\u{1}renewals\0\u{1}pin\0\u{3}pin_expires_ms\0\u{1}data\0\u{3}prune_failure\0\u{3}target_id\0\u{3}read_back\0")
 
@@ -5383,7 +5383,7 @@ nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBackupRecord, rhs: ProtoBackupRecord) -> Bool {
+  package static func areEqual(lhs: ProtoBackupRecord, rhs: ProtoBackupRecord) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -5413,7 +5413,7 @@ nonisolated extension ProtoBackupRecord: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoBackupReadBack: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBackupReadBack: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BackupReadBack"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}time_ms\0\u{1}failure\0")
 
@@ -5440,7 +5440,7 @@ nonisolated extension ProtoBackupReadBack: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBackupReadBack, rhs: ProtoBackupReadBack) -> Bool {
+  package static func areEqual(lhs: ProtoBackupReadBack, rhs: ProtoBackupReadBack) -> Bool {
     if lhs.timeMs != rhs.timeMs {return false}
     if lhs.failure != rhs.failure {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -5448,7 +5448,7 @@ nonisolated extension ProtoBackupReadBack: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoBackupData: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBackupData: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BackupData"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bytes\0\u{3}new_bytes\0\u{3}copied_bytes\0\u{3}omitted_chunks\0")
 
@@ -5483,7 +5483,7 @@ nonisolated extension ProtoBackupData: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBackupData, rhs: ProtoBackupData) -> Bool {
+  package static func areEqual(lhs: ProtoBackupData, rhs: ProtoBackupData) -> Bool {
     if lhs.bytes != rhs.bytes {return false}
     if lhs.newBytes != rhs.newBytes {return false}
     if lhs.copiedBytes != rhs.copiedBytes {return false}
@@ -5493,7 +5493,7 @@ nonisolated extension ProtoBackupData: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoBeginBackup: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBeginBackup: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BeginBackup"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}record\0\u{1}previous\0")
 
@@ -5524,7 +5524,7 @@ nonisolated extension ProtoBeginBackup: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBeginBackup, rhs: ProtoBeginBackup) -> Bool {
+  package static func areEqual(lhs: ProtoBeginBackup, rhs: ProtoBeginBackup) -> Bool {
     if lhs._record != rhs._record {return false}
     if lhs.previous != rhs.previous {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -5532,7 +5532,7 @@ nonisolated extension ProtoBeginBackup: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeBackup"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}renew_lease\0\u{3}complete_bytes\0\u{1}fail\0\u{3}extend_pin_ms\0\u{3}release_pin\0\u{1}delete\0\u{1}data\0\u{3}prune_failure\0\u{3}read_back\0")
 
@@ -5665,7 +5665,7 @@ nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangeBackup, rhs: ProtoChangeBackup) -> Bool {
+  package static func areEqual(lhs: ProtoChangeBackup, rhs: ProtoChangeBackup) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.change != rhs.change {return false}
     if lhs._data != rhs._data {return false}
@@ -5674,7 +5674,7 @@ nonisolated extension ProtoChangeBackup: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoEndBackupSchedule: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoEndBackupSchedule: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".EndBackupSchedule"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -5687,13 +5687,13 @@ nonisolated extension ProtoEndBackupSchedule: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoEndBackupSchedule, rhs: ProtoEndBackupSchedule) -> Bool {
+  package static func areEqual(lhs: ProtoEndBackupSchedule, rhs: ProtoEndBackupSchedule) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRequestCensus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRequestCensus: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RequestCensus"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}is_by_operator\0")
 
@@ -5716,14 +5716,14 @@ nonisolated extension ProtoRequestCensus: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRequestCensus, rhs: ProtoRequestCensus) -> Bool {
+  package static func areEqual(lhs: ProtoRequestCensus, rhs: ProtoRequestCensus) -> Bool {
     if lhs.isByOperator != rhs.isByOperator {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoSetRepairDelay: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetRepairDelay: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetRepairDelay"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}delay_ms\0\u{3}configured_ms\0")
 
@@ -5750,7 +5750,7 @@ nonisolated extension ProtoSetRepairDelay: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetRepairDelay, rhs: ProtoSetRepairDelay) -> Bool {
+  package static func areEqual(lhs: ProtoSetRepairDelay, rhs: ProtoSetRepairDelay) -> Bool {
     if lhs.delayMs != rhs.delayMs {return false}
     if lhs.configuredMs != rhs.configuredMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -5758,7 +5758,7 @@ nonisolated extension ProtoSetRepairDelay: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoSetUndoWindow: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetUndoWindow: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetUndoWindow"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}window_ms\0\u{3}is_configured\0")
 
@@ -5785,7 +5785,7 @@ nonisolated extension ProtoSetUndoWindow: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetUndoWindow, rhs: ProtoSetUndoWindow) -> Bool {
+  package static func areEqual(lhs: ProtoSetUndoWindow, rhs: ProtoSetUndoWindow) -> Bool {
     if lhs.windowMs != rhs.windowMs {return false}
     if lhs.isConfigured != rhs.isConfigured {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -5793,7 +5793,7 @@ nonisolated extension ProtoSetUndoWindow: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoRaiseReplication: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaiseReplication: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaiseReplication"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}factor\0\u{3}may_lower\0")
 
@@ -5820,7 +5820,7 @@ nonisolated extension ProtoRaiseReplication: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaiseReplication, rhs: ProtoRaiseReplication) -> Bool {
+  package static func areEqual(lhs: ProtoRaiseReplication, rhs: ProtoRaiseReplication) -> Bool {
     if lhs.factor != rhs.factor {return false}
     if lhs.mayLower != rhs.mayLower {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -5828,7 +5828,7 @@ nonisolated extension ProtoRaiseReplication: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoFinishReplication: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoFinishReplication: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FinishReplication"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}factor\0\u{1}epoch\0")
 
@@ -5855,7 +5855,7 @@ nonisolated extension ProtoFinishReplication: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFinishReplication, rhs: ProtoFinishReplication) -> Bool {
+  package static func areEqual(lhs: ProtoFinishReplication, rhs: ProtoFinishReplication) -> Bool {
     if lhs.factor != rhs.factor {return false}
     if lhs.epoch != rhs.epoch {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -5863,7 +5863,7 @@ nonisolated extension ProtoFinishReplication: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoSetErasureCoding: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSetErasureCoding: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SetErasureCoding"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}profile\0\u{3}is_initial\0\u{3}is_provisional\0")
 
@@ -5902,7 +5902,7 @@ nonisolated extension ProtoSetErasureCoding: SwiftProtobuf.Message, SwiftProtobu
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSetErasureCoding, rhs: ProtoSetErasureCoding) -> Bool {
+  package static func areEqual(lhs: ProtoSetErasureCoding, rhs: ProtoSetErasureCoding) -> Bool {
     if lhs.bucket != rhs.bucket {return false}
     if lhs._profile != rhs._profile {return false}
     if lhs.isInitial != rhs.isInitial {return false}
@@ -5912,7 +5912,7 @@ nonisolated extension ProtoSetErasureCoding: SwiftProtobuf.Message, SwiftProtobu
   }
 }
 
-nonisolated extension ProtoKeyRingSlot: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoKeyRingSlot: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".KeyRingSlot"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}value_id\0\u{3}wrapped_key\0\u{3}transit_key\0\u{3}transit_ciphertext\0")
 
@@ -5947,7 +5947,7 @@ nonisolated extension ProtoKeyRingSlot: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoKeyRingSlot, rhs: ProtoKeyRingSlot) -> Bool {
+  package static func areEqual(lhs: ProtoKeyRingSlot, rhs: ProtoKeyRingSlot) -> Bool {
     if lhs.valueID != rhs.valueID {return false}
     if lhs.wrappedKey != rhs.wrappedKey {return false}
     if lhs.transitKey != rhs.transitKey {return false}
@@ -5957,7 +5957,7 @@ nonisolated extension ProtoKeyRingSlot: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoWrappedKeyRing: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoWrappedKeyRing: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".WrappedKeyRing"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}slots\0\u{3}key_ids\0\u{3}encrypted_keys\0\u{3}active_key\0\u{3}next_key\0")
 
@@ -5996,7 +5996,7 @@ nonisolated extension ProtoWrappedKeyRing: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoWrappedKeyRing, rhs: ProtoWrappedKeyRing) -> Bool {
+  package static func areEqual(lhs: ProtoWrappedKeyRing, rhs: ProtoWrappedKeyRing) -> Bool {
     if lhs.slots != rhs.slots {return false}
     if lhs.keyIds != rhs.keyIds {return false}
     if lhs.encryptedKeys != rhs.encryptedKeys {return false}
@@ -6007,7 +6007,7 @@ nonisolated extension ProtoWrappedKeyRing: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-nonisolated extension ProtoKeyRing: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoKeyRing: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".KeyRing"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}generation\0\u{1}current\0\u{1}others\0\u{3}rotated_ms\0")
 
@@ -6046,7 +6046,7 @@ nonisolated extension ProtoKeyRing: SwiftProtobuf.Message, SwiftProtobuf._Messag
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoKeyRing, rhs: ProtoKeyRing) -> Bool {
+  package static func areEqual(lhs: ProtoKeyRing, rhs: ProtoKeyRing) -> Bool {
     if lhs.generation != rhs.generation {return false}
     if lhs._current != rhs._current {return false}
     if lhs.others != rhs.others {return false}
@@ -6056,7 +6056,7 @@ nonisolated extension ProtoKeyRing: SwiftProtobuf.Message, SwiftProtobuf._Messag
   }
 }
 
-nonisolated extension ProtoDiskMark: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDiskMark: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DiskMark"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}mark\0")
 
@@ -6083,7 +6083,7 @@ nonisolated extension ProtoDiskMark: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDiskMark, rhs: ProtoDiskMark) -> Bool {
+  package static func areEqual(lhs: ProtoDiskMark, rhs: ProtoDiskMark) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs.mark != rhs.mark {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -6091,7 +6091,7 @@ nonisolated extension ProtoDiskMark: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoRaiseDiskMarks: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRaiseDiskMarks: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RaiseDiskMarks"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}marks\0")
 
@@ -6114,14 +6114,14 @@ nonisolated extension ProtoRaiseDiskMarks: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRaiseDiskMarks, rhs: ProtoRaiseDiskMarks) -> Bool {
+  package static func areEqual(lhs: ProtoRaiseDiskMarks, rhs: ProtoRaiseDiskMarks) -> Bool {
     if lhs.marks != rhs.marks {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoMarkMigrationBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMarkMigrationBucket: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MarkMigrationBucket"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}token\0\u{1}mark\0\u{1}bucket\0\u{1}creates\0\u{3}created_ms\0\u{1}origin\0")
 
@@ -6168,7 +6168,7 @@ nonisolated extension ProtoMarkMigrationBucket: SwiftProtobuf.Message, SwiftProt
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMarkMigrationBucket, rhs: ProtoMarkMigrationBucket) -> Bool {
+  package static func areEqual(lhs: ProtoMarkMigrationBucket, rhs: ProtoMarkMigrationBucket) -> Bool {
     if lhs.token != rhs.token {return false}
     if lhs.mark != rhs.mark {return false}
     if lhs._bucket != rhs._bucket {return false}
@@ -6180,7 +6180,7 @@ nonisolated extension ProtoMarkMigrationBucket: SwiftProtobuf.Message, SwiftProt
   }
 }
 
-nonisolated extension ProtoRestoredRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRestoredRecord: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredRecord"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}user\0\u{3}deleted_user\0\u{1}bucket\0\u{1}entity\0\u{1}target\0\u{3}access_key\0\u{3}deleted_access_key\0\u{3}deleted_entity\0")
 
@@ -6327,14 +6327,14 @@ nonisolated extension ProtoRestoredRecord: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRestoredRecord, rhs: ProtoRestoredRecord) -> Bool {
+  package static func areEqual(lhs: ProtoRestoredRecord, rhs: ProtoRestoredRecord) -> Bool {
     if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRestoredRecords: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRestoredRecords: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RestoredRecords"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}first\0\u{1}records\0")
 
@@ -6361,7 +6361,7 @@ nonisolated extension ProtoRestoredRecords: SwiftProtobuf.Message, SwiftProtobuf
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRestoredRecords, rhs: ProtoRestoredRecords) -> Bool {
+  package static func areEqual(lhs: ProtoRestoredRecords, rhs: ProtoRestoredRecords) -> Bool {
     if lhs.first != rhs.first {return false}
     if lhs.records != rhs.records {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -6369,7 +6369,7 @@ nonisolated extension ProtoRestoredRecords: SwiftProtobuf.Message, SwiftProtobuf
   }
 }
 
-nonisolated extension ProtoChangeRestore: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChangeRestore: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChangeRestore"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backup\0\u{1}begin\0\u{1}append\0\u{1}finish\0\u{1}cancel\0\u{1}reserve\0\u{1}publish\0")
 
@@ -6486,7 +6486,7 @@ nonisolated extension ProtoChangeRestore: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChangeRestore, rhs: ProtoChangeRestore) -> Bool {
+  package static func areEqual(lhs: ProtoChangeRestore, rhs: ProtoChangeRestore) -> Bool {
     if lhs.backup != rhs.backup {return false}
     if lhs.step != rhs.step {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -6494,7 +6494,7 @@ nonisolated extension ProtoChangeRestore: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemCommand"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0\u{3}time_ms\0\u{1}initialize\0\u{3}put_node\0\u{3}set_membership\0\u{3}create_bucket\0\u{3}delete_bucket\0\u{3}put_access_key\0\u{3}set_access_key_enabled\0\u{3}delete_access_key\0\u{3}change_partitions\0\u{3}put_join_token\0\u{3}revoke_join_token\0\u{3}raise_feature_version\0\u{3}set_hold\0\u{3}release_hold\0\u{3}begin_timeline\0\u{3}begin_backup\0\u{3}change_backup\0\u{3}end_backup_schedule\0\u{3}request_census\0\u{3}set_repair_delay\0\u{4}\u{2}raise_disk_marks\0\u{3}digest_span\0\u{3}put_key_ring\0\u{3}set_access_key_expiry\0\u{3}record_access_key_uses\0\u{3}create_user\0\u{3}set_user_enabled\0\u{3}delete_user\0\u{3}create_access_key\0\u{3}change_bucket_documents\0\u{3}set_public_access_blocked\0\u{3}set_default_ownership\0\u{3}raise_replication\0\u{3}finish_replication\0\u{3}set_erasure_coding\0\u{3}change_iam\0\u{3}set_account_limits\0\u{4}\u{a}control_conversion\0\u{3}put_migration\0\u{3}acquire_migration\0\u{3}record_migration\0\u{3}mark_migration_bucket\0\u{3}put_target\0\u{3}delete_target\0\u{3}acquire_target\0\u{3}renew_target\0\u{4}\u{2}change_restore\0\u{3}set_undo_window\0\u{c}\u{17}\u{1}")
 
@@ -7344,7 +7344,7 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSystemCommand, rhs: ProtoSystemCommand) -> Bool {
+  package static func areEqual(lhs: ProtoSystemCommand, rhs: ProtoSystemCommand) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.timeMs != rhs.timeMs {return false}
     if lhs.kind != rhs.kind {return false}
@@ -7353,7 +7353,7 @@ nonisolated extension ProtoSystemCommand: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemResult"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}epoch\0\u{1}revision\0\u{1}bucket\0\u{3}forgotten_before_ms\0\u{3}backup_renewals\0\u{3}is_documents_full\0")
 
@@ -7408,7 +7408,7 @@ nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSystemResult, rhs: ProtoSystemResult) -> Bool {
+  package static func areEqual(lhs: ProtoSystemResult, rhs: ProtoSystemResult) -> Bool {
     if lhs.failure != rhs.failure {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.epoch != rhs.epoch {return false}
@@ -7422,7 +7422,7 @@ nonisolated extension ProtoSystemResult: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoGetBucket: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetBucket: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetBucket"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0")
 
@@ -7445,14 +7445,14 @@ nonisolated extension ProtoGetBucket: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetBucket, rhs: ProtoGetBucket) -> Bool {
+  package static func areEqual(lhs: ProtoGetBucket, rhs: ProtoGetBucket) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoListBuckets: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListBuckets: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListBuckets"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}after\0\u{1}prefix\0\u{1}limit\0\u{1}owner\0")
 
@@ -7487,7 +7487,7 @@ nonisolated extension ProtoListBuckets: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListBuckets, rhs: ProtoListBuckets) -> Bool {
+  package static func areEqual(lhs: ProtoListBuckets, rhs: ProtoListBuckets) -> Bool {
     if lhs.after != rhs.after {return false}
     if lhs.prefix != rhs.prefix {return false}
     if lhs.limit != rhs.limit {return false}
@@ -7497,7 +7497,7 @@ nonisolated extension ProtoListBuckets: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoBucketList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBucketList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BucketList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}buckets\0\u{3}is_truncated\0")
 
@@ -7524,7 +7524,7 @@ nonisolated extension ProtoBucketList: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBucketList, rhs: ProtoBucketList) -> Bool {
+  package static func areEqual(lhs: ProtoBucketList, rhs: ProtoBucketList) -> Bool {
     if lhs.buckets != rhs.buckets {return false}
     if lhs.isTruncated != rhs.isTruncated {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -7532,7 +7532,7 @@ nonisolated extension ProtoBucketList: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoGetChanges: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetChanges: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetChanges"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}since\0\u{3}nodes_only\0")
 
@@ -7559,7 +7559,7 @@ nonisolated extension ProtoGetChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetChanges, rhs: ProtoGetChanges) -> Bool {
+  package static func areEqual(lhs: ProtoGetChanges, rhs: ProtoGetChanges) -> Bool {
     if lhs.since != rhs.since {return false}
     if lhs.nodesOnly != rhs.nodesOnly {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -7567,7 +7567,7 @@ nonisolated extension ProtoGetChanges: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoChanges: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Changes"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}revision\0\u{3}is_full\0\u{1}epoch\0\u{1}settings\0\u{1}nodes\0\u{1}partitions\0\u{1}buckets\0\u{3}deleted_buckets\0\u{3}access_keys\0\u{3}deleted_access_keys\0\u{1}ranges\0\u{1}cluster\0\u{3}cluster_name\0\u{3}feature_version\0\u{1}timeline\0\u{1}hold\0\u{3}census_request\0\u{4}\u{2}census_alarm\0\u{3}key_ring\0\u{1}users\0\u{3}deleted_users\0\u{3}iam_revision\0\u{3}migration_revision\0\u{3}targets_revision\0\u{c}\u{12}\u{1}")
 
@@ -7760,7 +7760,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoChanges, rhs: ProtoChanges) -> Bool {
+  package static func areEqual(lhs: ProtoChanges, rhs: ProtoChanges) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -7798,7 +7798,7 @@ nonisolated extension ProtoChanges: SwiftProtobuf.Message, SwiftProtobuf._Messag
   }
 }
 
-nonisolated extension ProtoGetJoinToken: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetJoinToken: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetJoinToken"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}id\0")
 
@@ -7821,14 +7821,14 @@ nonisolated extension ProtoGetJoinToken: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetJoinToken, rhs: ProtoGetJoinToken) -> Bool {
+  package static func areEqual(lhs: ProtoGetJoinToken, rhs: ProtoGetJoinToken) -> Bool {
     if lhs.id != rhs.id {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoListJoinTokens: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListJoinTokens: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListJoinTokens"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -7841,13 +7841,13 @@ nonisolated extension ProtoListJoinTokens: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListJoinTokens, rhs: ProtoListJoinTokens) -> Bool {
+  package static func areEqual(lhs: ProtoListJoinTokens, rhs: ProtoListJoinTokens) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoJoinTokenList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoJoinTokenList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".JoinTokenList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}tokens\0")
 
@@ -7870,14 +7870,14 @@ nonisolated extension ProtoJoinTokenList: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoJoinTokenList, rhs: ProtoJoinTokenList) -> Bool {
+  package static func areEqual(lhs: ProtoJoinTokenList, rhs: ProtoJoinTokenList) -> Bool {
     if lhs.tokens != rhs.tokens {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoListBackups: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListBackups: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListBackups"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -7890,13 +7890,13 @@ nonisolated extension ProtoListBackups: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListBackups, rhs: ProtoListBackups) -> Bool {
+  package static func areEqual(lhs: ProtoListBackups, rhs: ProtoListBackups) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoBackupList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoBackupList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BackupList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}backups\0")
 
@@ -7919,14 +7919,14 @@ nonisolated extension ProtoBackupList: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoBackupList, rhs: ProtoBackupList) -> Bool {
+  package static func areEqual(lhs: ProtoBackupList, rhs: ProtoBackupList) -> Bool {
     if lhs.backups != rhs.backups {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoGetDiskMark: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetDiskMark: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetDiskMark"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0")
 
@@ -7949,14 +7949,14 @@ nonisolated extension ProtoGetDiskMark: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetDiskMark, rhs: ProtoGetDiskMark) -> Bool {
+  package static func areEqual(lhs: ProtoGetDiskMark, rhs: ProtoGetDiskMark) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoListAccessKeyUses: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListAccessKeyUses: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListAccessKeyUses"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -7969,13 +7969,13 @@ nonisolated extension ProtoListAccessKeyUses: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListAccessKeyUses, rhs: ProtoListAccessKeyUses) -> Bool {
+  package static func areEqual(lhs: ProtoListAccessKeyUses, rhs: ProtoListAccessKeyUses) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoGetDocuments: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoGetDocuments: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetDocuments"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{3}access_key\0")
 
@@ -8025,14 +8025,14 @@ nonisolated extension ProtoGetDocuments: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoGetDocuments, rhs: ProtoGetDocuments) -> Bool {
+  package static func areEqual(lhs: ProtoGetDocuments, rhs: ProtoGetDocuments) -> Bool {
     if lhs.subject != rhs.subject {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoDocumentList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDocumentList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DocumentList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}documents\0\u{1}timeline\0\u{1}revision\0\u{1}bucket\0")
 
@@ -8071,7 +8071,7 @@ nonisolated extension ProtoDocumentList: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDocumentList, rhs: ProtoDocumentList) -> Bool {
+  package static func areEqual(lhs: ProtoDocumentList, rhs: ProtoDocumentList) -> Bool {
     if lhs.documents != rhs.documents {return false}
     if lhs.timeline != rhs.timeline {return false}
     if lhs.revision != rhs.revision {return false}
@@ -8081,7 +8081,7 @@ nonisolated extension ProtoDocumentList: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoFindDeleted: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoFindDeleted: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FindDeleted"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}users\0\u{3}access_keys\0\u{1}entities\0")
 
@@ -8112,7 +8112,7 @@ nonisolated extension ProtoFindDeleted: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoFindDeleted, rhs: ProtoFindDeleted) -> Bool {
+  package static func areEqual(lhs: ProtoFindDeleted, rhs: ProtoFindDeleted) -> Bool {
     if lhs.users != rhs.users {return false}
     if lhs.accessKeys != rhs.accessKeys {return false}
     if lhs.entities != rhs.entities {return false}
@@ -8121,7 +8121,7 @@ nonisolated extension ProtoFindDeleted: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeletedNames"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}users\0\u{3}access_keys\0\u{1}revision\0\u{1}entities\0")
 
@@ -8156,7 +8156,7 @@ nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeletedNames, rhs: ProtoDeletedNames) -> Bool {
+  package static func areEqual(lhs: ProtoDeletedNames, rhs: ProtoDeletedNames) -> Bool {
     if lhs.users != rhs.users {return false}
     if lhs.accessKeys != rhs.accessKeys {return false}
     if lhs.revision != rhs.revision {return false}
@@ -8166,7 +8166,7 @@ nonisolated extension ProtoDeletedNames: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemQuery"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}get_bucket\0\u{3}list_buckets\0\u{3}get_changes\0\u{3}get_join_token\0\u{3}list_join_tokens\0\u{3}list_backups\0\u{3}get_disk_mark\0\u{3}list_access_key_uses\0\u{3}get_documents\0\u{3}find_deleted\0\u{3}get_iam_changes\0\u{4}'get_conversion_control\0\u{3}get_migration\0\u{3}list_migration_buckets\0\u{3}get_migration_settings\0\u{3}list_migration_failures\0\u{3}list_targets\0")
 
@@ -8481,14 +8481,14 @@ nonisolated extension ProtoSystemQuery: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSystemQuery, rhs: ProtoSystemQuery) -> Bool {
+  package static func areEqual(lhs: ProtoSystemQuery, rhs: ProtoSystemQuery) -> Bool {
     if lhs.kind != rhs.kind {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoSystemResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoSystemResponse: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".SystemResponse"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{1}detail\0\u{1}bucket\0\u{1}buckets\0\u{1}changes\0\u{3}join_token\0\u{3}join_tokens\0\u{1}backups\0\u{3}disk_mark\0\u{3}access_key_uses\0\u{1}documents\0\u{1}deleted\0\u{3}iam_changes\0\u{4}%conversion_control\0\u{1}migration\0\u{3}migration_buckets\0\u{3}migration_settings\0\u{3}migration_failures\0\u{1}targets\0")
 
@@ -8806,7 +8806,7 @@ nonisolated extension ProtoSystemResponse: SwiftProtobuf.Message, SwiftProtobuf.
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoSystemResponse, rhs: ProtoSystemResponse) -> Bool {
+  package static func areEqual(lhs: ProtoSystemResponse, rhs: ProtoSystemResponse) -> Bool {
     if lhs.failure != rhs.failure {return false}
     if lhs.detail != rhs.detail {return false}
     if lhs.kind != rhs.kind {return false}

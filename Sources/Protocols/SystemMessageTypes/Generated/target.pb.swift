@@ -319,7 +319,7 @@ nonisolated extension ProtoTargetType: SwiftProtobuf._ProtoNameProviding {
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0TARGET_TYPE_UNKNOWN\0\u{1}TARGET_TYPE_WEBHOOK\0\u{1}TARGET_TYPE_NATS\0\u{1}TARGET_TYPE_REDIS\0\u{1}TARGET_TYPE_KAFKA\0\u{1}TARGET_TYPE_S3\0")
 }
 
-nonisolated extension ProtoTargetSecrets: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoTargetSecrets: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".TargetSecrets"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}secrets\0")
 
@@ -342,14 +342,14 @@ nonisolated extension ProtoTargetSecrets: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoTargetSecrets, rhs: ProtoTargetSecrets) -> Bool {
+  package static func areEqual(lhs: ProtoTargetSecrets, rhs: ProtoTargetSecrets) -> Bool {
     if lhs.secrets != rhs.secrets {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoTarget: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoTarget: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Target"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}revision\0\u{1}type\0\u{1}url\0\u{1}options\0\u{3}encrypted_secrets\0\u{3}ca_certificates\0\u{1}accounts\0\u{3}bytes_per_second\0\u{3}queue_bytes_max\0\u{3}is_paused\0\u{3}created_ms\0")
 
@@ -416,7 +416,7 @@ nonisolated extension ProtoTarget: SwiftProtobuf.Message, SwiftProtobuf._Message
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoTarget, rhs: ProtoTarget) -> Bool {
+  package static func areEqual(lhs: ProtoTarget, rhs: ProtoTarget) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.revision != rhs.revision {return false}
     if lhs.type != rhs.type {return false}
@@ -434,7 +434,7 @@ nonisolated extension ProtoTarget: SwiftProtobuf.Message, SwiftProtobuf._Message
   }
 }
 
-nonisolated extension ProtoTargetLease: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoTargetLease: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".TargetLease"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}owner\0\u{1}token\0\u{1}renewals\0")
 
@@ -465,7 +465,7 @@ nonisolated extension ProtoTargetLease: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoTargetLease, rhs: ProtoTargetLease) -> Bool {
+  package static func areEqual(lhs: ProtoTargetLease, rhs: ProtoTargetLease) -> Bool {
     if lhs.owner != rhs.owner {return false}
     if lhs.token != rhs.token {return false}
     if lhs.renewals != rhs.renewals {return false}
@@ -474,7 +474,7 @@ nonisolated extension ProtoTargetLease: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoTargetHealth: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoTargetHealth: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".TargetHealth"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}failure\0\u{3}failing_since_ms\0")
 
@@ -501,7 +501,7 @@ nonisolated extension ProtoTargetHealth: SwiftProtobuf.Message, SwiftProtobuf._M
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoTargetHealth, rhs: ProtoTargetHealth) -> Bool {
+  package static func areEqual(lhs: ProtoTargetHealth, rhs: ProtoTargetHealth) -> Bool {
     if lhs.failure != rhs.failure {return false}
     if lhs.failingSinceMs != rhs.failingSinceMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -509,7 +509,7 @@ nonisolated extension ProtoTargetHealth: SwiftProtobuf.Message, SwiftProtobuf._M
   }
 }
 
-nonisolated extension ProtoTargetState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoTargetState: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".TargetState"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}target\0\u{1}lease\0\u{1}health\0")
 
@@ -576,7 +576,7 @@ nonisolated extension ProtoTargetState: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoTargetState, rhs: ProtoTargetState) -> Bool {
+  package static func areEqual(lhs: ProtoTargetState, rhs: ProtoTargetState) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -593,7 +593,7 @@ nonisolated extension ProtoTargetState: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoPutTarget: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoPutTarget: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PutTarget"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}target\0")
 
@@ -620,14 +620,14 @@ nonisolated extension ProtoPutTarget: SwiftProtobuf.Message, SwiftProtobuf._Mess
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoPutTarget, rhs: ProtoPutTarget) -> Bool {
+  package static func areEqual(lhs: ProtoPutTarget, rhs: ProtoPutTarget) -> Bool {
     if lhs._target != rhs._target {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoDeleteTargetByName: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDeleteTargetByName: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DeleteTargetByName"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0")
 
@@ -650,14 +650,14 @@ nonisolated extension ProtoDeleteTargetByName: SwiftProtobuf.Message, SwiftProto
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDeleteTargetByName, rhs: ProtoDeleteTargetByName) -> Bool {
+  package static func areEqual(lhs: ProtoDeleteTargetByName, rhs: ProtoDeleteTargetByName) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoAcquireTarget: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoAcquireTarget: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".AcquireTarget"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}lease\0")
 
@@ -688,7 +688,7 @@ nonisolated extension ProtoAcquireTarget: SwiftProtobuf.Message, SwiftProtobuf._
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoAcquireTarget, rhs: ProtoAcquireTarget) -> Bool {
+  package static func areEqual(lhs: ProtoAcquireTarget, rhs: ProtoAcquireTarget) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs._lease != rhs._lease {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -696,7 +696,7 @@ nonisolated extension ProtoAcquireTarget: SwiftProtobuf.Message, SwiftProtobuf._
   }
 }
 
-nonisolated extension ProtoRenewTarget: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRenewTarget: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RenewTarget"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}token\0\u{1}health\0\u{1}releases\0")
 
@@ -735,7 +735,7 @@ nonisolated extension ProtoRenewTarget: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRenewTarget, rhs: ProtoRenewTarget) -> Bool {
+  package static func areEqual(lhs: ProtoRenewTarget, rhs: ProtoRenewTarget) -> Bool {
     if lhs.name != rhs.name {return false}
     if lhs.token != rhs.token {return false}
     if lhs._health != rhs._health {return false}
@@ -745,7 +745,7 @@ nonisolated extension ProtoRenewTarget: SwiftProtobuf.Message, SwiftProtobuf._Me
   }
 }
 
-nonisolated extension ProtoListTargets: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoListTargets: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ListTargets"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -758,13 +758,13 @@ nonisolated extension ProtoListTargets: SwiftProtobuf.Message, SwiftProtobuf._Me
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoListTargets, rhs: ProtoListTargets) -> Bool {
+  package static func areEqual(lhs: ProtoListTargets, rhs: ProtoListTargets) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoTargetList: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoTargetList: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".TargetList"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}targets\0")
 
@@ -787,7 +787,7 @@ nonisolated extension ProtoTargetList: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoTargetList, rhs: ProtoTargetList) -> Bool {
+  package static func areEqual(lhs: ProtoTargetList, rhs: ProtoTargetList) -> Bool {
     if lhs.targets != rhs.targets {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true

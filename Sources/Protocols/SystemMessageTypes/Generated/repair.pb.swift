@@ -192,7 +192,7 @@ package nonisolated struct ProtoCopyStatus: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "dst.v1"
 
-nonisolated extension ProtoRepairStatusRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRepairStatusRequest: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RepairStatusRequest"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
@@ -205,13 +205,13 @@ nonisolated extension ProtoRepairStatusRequest: SwiftProtobuf.Message, SwiftProt
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRepairStatusRequest, rhs: ProtoRepairStatusRequest) -> Bool {
+  package static func areEqual(lhs: ProtoRepairStatusRequest, rhs: ProtoRepairStatusRequest) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension ProtoRepairStatusReply: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRepairStatusReply: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RepairStatusReply"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}moves\0\u{1}queues\0\u{1}copies\0")
 
@@ -278,7 +278,7 @@ nonisolated extension ProtoRepairStatusReply: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRepairStatusReply, rhs: ProtoRepairStatusReply) -> Bool {
+  package static func areEqual(lhs: ProtoRepairStatusReply, rhs: ProtoRepairStatusReply) -> Bool {
     if lhs._storage !== rhs._storage {
       let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
         let _storage = _args.0
@@ -295,7 +295,7 @@ nonisolated extension ProtoRepairStatusReply: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoMoveStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoMoveStatus: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".MoveStatus"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}in_progress\0\u{3}not_begun\0\u{3}awaiting_delay\0\u{3}no_destination\0\u{3}no_source\0\u{3}last_copies\0\u{1}down\0\u{1}full\0\u{1}unreachable\0\u{1}failure\0")
 
@@ -354,7 +354,7 @@ nonisolated extension ProtoMoveStatus: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoMoveStatus, rhs: ProtoMoveStatus) -> Bool {
+  package static func areEqual(lhs: ProtoMoveStatus, rhs: ProtoMoveStatus) -> Bool {
     if lhs.inProgress != rhs.inProgress {return false}
     if lhs.notBegun != rhs.notBegun {return false}
     if lhs.awaitingDelay != rhs.awaitingDelay {return false}
@@ -370,7 +370,7 @@ nonisolated extension ProtoMoveStatus: SwiftProtobuf.Message, SwiftProtobuf._Mes
   }
 }
 
-nonisolated extension ProtoDownNode: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoDownNode: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".DownNode"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{3}lost_in_ms\0")
 
@@ -397,7 +397,7 @@ nonisolated extension ProtoDownNode: SwiftProtobuf.Message, SwiftProtobuf._Messa
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoDownNode, rhs: ProtoDownNode) -> Bool {
+  package static func areEqual(lhs: ProtoDownNode, rhs: ProtoDownNode) -> Bool {
     if lhs.node != rhs.node {return false}
     if lhs.lostInMs != rhs.lostInMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -405,7 +405,7 @@ nonisolated extension ProtoDownNode: SwiftProtobuf.Message, SwiftProtobuf._Messa
   }
 }
 
-nonisolated extension ProtoRepairQueueStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoRepairQueueStatus: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RepairQueueStatus"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}range\0\u{1}copies\0\u{3}last_copies\0\u{3}no_source\0\u{3}failed_nodes\0")
 
@@ -444,7 +444,7 @@ nonisolated extension ProtoRepairQueueStatus: SwiftProtobuf.Message, SwiftProtob
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoRepairQueueStatus, rhs: ProtoRepairQueueStatus) -> Bool {
+  package static func areEqual(lhs: ProtoRepairQueueStatus, rhs: ProtoRepairQueueStatus) -> Bool {
     if lhs.range != rhs.range {return false}
     if lhs.copies != rhs.copies {return false}
     if lhs.lastCopies != rhs.lastCopies {return false}
@@ -455,7 +455,7 @@ nonisolated extension ProtoRepairQueueStatus: SwiftProtobuf.Message, SwiftProtob
   }
 }
 
-nonisolated extension ProtoCopyStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+nonisolated extension ProtoCopyStatus: SwiftProtobuf.Message, GeneratedMessage, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".CopyStatus"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}stored_chunks\0\u{3}stored_bytes\0\u{3}stored_partitions\0\u{1}pulls\0\u{3}pull_chunks\0\u{3}own_chunks\0\u{3}own_bytes\0\u{3}received_bytes_per_s\0\u{3}limit_bytes_per_s\0\u{3}allowed_bytes_per_s\0")
 
@@ -514,7 +514,7 @@ nonisolated extension ProtoCopyStatus: SwiftProtobuf.Message, SwiftProtobuf._Mes
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: ProtoCopyStatus, rhs: ProtoCopyStatus) -> Bool {
+  package static func areEqual(lhs: ProtoCopyStatus, rhs: ProtoCopyStatus) -> Bool {
     if lhs.storedChunks != rhs.storedChunks {return false}
     if lhs.storedBytes != rhs.storedBytes {return false}
     if lhs.storedPartitions != rhs.storedPartitions {return false}
