@@ -86,7 +86,10 @@ class FixtureCase(unittest.TestCase):
         wait_until("the cluster is healthy", lambda: self.cluster.status_code() == 0, 120, 0.5)
         report = self.cluster.status()
         self.assertEqual(report["cluster"], self.manifest["cluster"])
-        self.assertEqual({n["label"]: n["id"] for n in report["nodes"]}, self.manifest["nodes"])
+        nodes = {n["label"]: n["id"] for n in report["nodes"]}
+        # One machine of 0.3.0 adds catalogue replicas on its other disks.
+        added = {label for label in nodes if self.release == "0.3.0-all" and label.startswith("n1-coordinator-")}
+        self.assertEqual({label: nodes[label] for label in nodes.keys() - added}, self.manifest["nodes"])
 
     def check_features(self):
         """Everything that the fixture holds, except the open upload."""
@@ -748,10 +751,20 @@ class LayerTests(Version5Tests):
 class Release040Layers(LayerTests, FixtureCase):
     release = "0.4.0-layers"
 
+    def record_this_target(self):
+        """The records of the backups name the directory in which the fixture was written, after its length."""
+        old, new = b"/tmp/dst-fixture-ibeygxpn/backups", bytes(self.target)
+        old, new = bytes([len(old)]) + old, bytes([len(new) % 128 + 128, len(new) // 128]) + new
+        with connect(self.cluster.nodes[0].data / "coordinator/catalogue/system.sqlite") as database, database:
+            for row, value in database.execute("SELECT row, value FROM backups").fetchall():
+                self.assertIn(old, value)
+                database.execute("UPDATE backups SET value = ? WHERE row = ?", [value.replace(old, new), row])
+
     def test_target_without_a_marker(self):
         """the release's target is missed while it is absent; then it gets a marker, and its backups restore"""
         cluster, (node,), first = self.cluster, self.cluster.nodes, self.manifest["backups"][0]
         self.assertEqual(list(self.target.glob("target-*")), [])
+        self.record_this_target()
         aside = self.target.rename(cluster.directory / "share")
         node.environment.update(stored_v5.LAYERED_BACKUPS, BACKUP_TARGET=str(self.target), BACKUP_INTERVAL="4s")
         s3 = cluster.start(seconds=120).s3()

@@ -8,8 +8,9 @@ from minio import MinioAdmin
 from minio.credentials import StaticProvider
 
 from all_in_one import AllInOneCluster
+from cluster import wait_until
 from minio_rights import ALL, deny, document, send
-from sqlite_files import connect, wait_for_checksums
+from sqlite_files import connect, has_checksums
 from stored_v5 import database_files
 
 PASSWORD = "password-1"
@@ -51,17 +52,17 @@ class StoredByAnEarlierRelease(unittest.TestCase):
         admin.add_service_account(access_key="acl-key", secret_key=PASSWORD, policy=placeholder(INCOMPLETE["acl"]))
         # A key's document holds its source as a JSON string.
         sources |= {json.dumps(old)[1:-1]: json.dumps(new)[1:-1] for old, new in sources.items()}
-        wait_for_checksums(self.cluster)
-        self.assertEqual(self.cluster.nodes[0].terminate(), 0)
         (file,) = (path for path in database_files(self.cluster.directory) if path.name == "system.sqlite")
+        wait_until("the new file is rewritten", lambda: has_checksums(file))
+        self.assertEqual(self.cluster.nodes[0].terminate(), 0)
         with connect(file) as database, database:
             self.assertTrue(database.execute("SELECT 1 FROM iam WHERE instr(value, ?)", [ADMINISTRATOR_ID]).fetchall())
-            for table in ("iam", "documents"):
-                for (value,) in database.execute(f"SELECT value FROM {table}").fetchall():
+            for table, column in (("iam", "value"), ("documents", "content")):
+                for (value,) in database.execute(f"SELECT {column} FROM {table}").fetchall():
                     changed = value
                     for old, new in sources.items():
                         changed = changed.replace(old.encode(), new.ljust(len(old)).encode())
-                    database.execute(f"UPDATE {table} SET value = ? WHERE value = ?", [changed, value])
+                    database.execute(f"UPDATE {table} SET {column} = ? WHERE {column} = ?", [changed, value])
         self.cluster.start()
 
     def rights(self, key):
