@@ -21,9 +21,10 @@ private let headerNames = [
         <EmailAddress>b@x</EmailAddress></Grantee><Permission>READ</Permission></Grant>\
         </AccessControlList></AccessControlPolicy>
         """
-    return CannedACL.allCases.flatMap {
+    let canned: [[UInt8]] = CannedACL.allCases.flatMap {
         [[1, 0] + $0.rawValue.utf8, [0] + $0.acl(owner: "alice", bucketOwner: "bob").document]
-    } + [[2, 1] + "\(grants)\n".utf8 + [5] + grants.utf8, [0] + byEmail.utf8]
+    }
+    return canned + ["\u{2}\u{1}\(grants)\n\u{5}\(grants)", "\0" + byEmail].map { Array($0.utf8) }
 }
 
 /// A count of headers, for each a byte that selects its name and a line, then the body.

@@ -82,7 +82,7 @@ struct S3TargetTests {
         let parts = transport.requests.withLock {
             $0.filter { $0.method == "PUT" }.map(\.body.count)
         }
-        #expect(parts == [8 << 20, 8 << 20, 2 << 20])
+        #expect(parts == [8, 8, 2].map { (mebibytes: Int) in mebibytes << 20 })
         #expect(transport.lines.last == "DELETE /bucket/p%20q/x?uploadId=u")
     }
 

@@ -44,7 +44,7 @@ import Testing
     }
 
     private func apply(_ damage: Damage) throws {
-        let insideFifth = off_t(4096 + 4 * 12_288 + 5_000)
+        let insideFifth: off_t = 4096 + 4 * 12_288 + 5_000
         switch damage {
         case .deleted: #expect(unlink(segment) == 0)
         case .emptied: #expect(truncate(segment, 0) == 0)

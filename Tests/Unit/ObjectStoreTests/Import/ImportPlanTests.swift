@@ -49,7 +49,8 @@ struct ImportPlanTests {
 
     @Test func `guessed and hidden parts cover the object`() {
         let guesses = PartLayout.guesses(size: 17 << 20, count: 3)
-        #expect(guesses[0].map(\.size) == [8 << 20, 8 << 20, 1 << 20])
+        let sizes: [Int] = [8 << 20, 8 << 20, 1 << 20]
+        #expect(guesses[0].map { Int($0.size) } == sizes)
         #expect(guesses.allSatisfy { $0.count == 3 && PartLayout.isValid($0, size: 17 << 20) })
         #expect(PartLayout.guesses(size: 2, count: 5).isEmpty)
         let largest = PartLayout.internalParts(size: Limits.objectBytesMax, partBytesMax: 5 << 30)
