@@ -164,7 +164,8 @@ package struct MigrationStatus: Codable, Sendable, Equatable {
     package var isPaused = false
     /// Why the job waits, such as an outage of the source. It resumes by itself.
     package var waitingReason: String?
-    /// With ``waitingReason``: the disk cannot hold a take-over's next copy. `nil` from release 0.5.0.
+    /// With ``waitingReason``: the disk cannot hold a take-over's next copy. `nil` from
+    /// release 0.5.0.
     package var isWaitingForSpace: Bool?
     /// The name of the gateway that runs the job.
     package var gateway: String?

@@ -356,7 +356,7 @@ class Release020(FixtureCase):
         self.check_unfinalized()
         self.check_features()
         self.check_finalized()
-        self.check_features()
+        features_v3.Check(self, self.cluster, self.manifest["features_v3"]).run()
         backups = self.admin("backup", "list")["backups"]
         self.assertEqual([backup["id"] for backup in backups], [self.manifest["backup"]])
 

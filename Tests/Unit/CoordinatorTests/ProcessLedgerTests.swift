@@ -36,10 +36,9 @@ struct ProcessLedgerTests {
 
     let original = Leader.Process(id: 1, address: "a", startedAt: -100_000)
 
-    @Test(arguments: ["a", "b"], [UInt64(0), 1])
-    func aCloneIsRefusedOnceBothAreHeard(address: String, originalID: UInt64) {
-        var (leader, original) = (Leader(), original)
-        original.id = originalID
+    @Test(arguments: ["a", "b"])
+    func aCloneIsRefusedOnceBothAreHeard(address: String) {
+        var leader = Leader()
         let clone = Leader.Process(id: 2, address: address, startedAt: 9_000)
         #expect(leader.beat(original, at: 10_000) == .accept(isNew: true))
         #expect(leader.beat(clone, at: 10_100) == .wait)

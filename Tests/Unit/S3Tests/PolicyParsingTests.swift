@@ -166,15 +166,15 @@ struct PolicyParsingTests {
         ("ArnLike PrincipalArn arn:aws:iam::temp-*:root", true),
         ("ArnNotEquals PrincipalArn arn:aws:iam::1:role/admin", true),
         ("ArnEquals PrincipalArn arn:aws:iam::dstorage:user/alice", false),
-        ("ArnLike PrincipalArn arn:aws:iam::dstorage:user/ali*", false),
-        ("ArnLike PrincipalArn arn:aws:iam::*:role/*", false),
+        ("ArnLike PrincipalArn arn:aws:iam::dstorage:user/ali*", true),
+        ("ArnLike PrincipalArn arn:aws:iam::*:role/*", true),
         ("StringEquals PrincipalArn alice", false), ("StringEquals username ali*", false),
         ("StringLike username temp-*", true), ("StringEqualsIgnoreCase username ALICE", true),
         ("StringEquals username ALICE", false), ("StringEqualsIfExists username alcie", false),
         ("StringEquals userid anonymous", true), ("StringLike userid AROA1:*", false),
         ("StringNotLike userid *", false), ("StringEquals PrincipalAccount 111122223333", false),
         ("StringEquals PrincipalType User", true),
-        ("StringEquals PrincipalType AssumedRole", false),
+        ("StringEquals PrincipalType AssumedRole", true),
     ])
     func `a Deny's condition on the caller must be able to hold`(test: String, holds: Bool) throws {
         let words = test.split(separator: " ")

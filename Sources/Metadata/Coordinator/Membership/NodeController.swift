@@ -496,12 +496,3 @@ actor NodeController {
         await SystemProposal.propose(consensus, clocks, logger, fill)
     }
 }
-
-extension ProtoSetMembership {
-    static func of(_ node: NodeID, _ membership: ProtoMembership) -> Self {
-        .with {
-            $0.node = node.data
-            $0.membership = membership
-        }
-    }
-}

@@ -67,3 +67,12 @@ enum SystemProposal {
         return nil
     }
 }
+
+extension ProtoSetMembership {
+    static func of(_ node: NodeID, _ membership: ProtoMembership) -> Self {
+        .with {
+            $0.node = node.data
+            $0.membership = membership
+        }
+    }
+}

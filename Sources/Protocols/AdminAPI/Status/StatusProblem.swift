@@ -1,6 +1,6 @@
 import Core
 
-/// One problem of `dstnode status`. Code decides on its kind, subject and values, never on its text.
+/// One problem of `dstnode status`. Code decides on its kind, subject and values, not on its text.
 package struct StatusProblem: Codable, Sendable, Equatable {
     /// The raw values are part of the admin API.
     package enum Kind: String, Sendable {

@@ -19,13 +19,9 @@ export function disksOfSingleMachine({nodes}) {
 /** @type {(node: ClusterNode) => string} */
 export const diskName = node => node.disk ?? 'Data directory'
 
-/**
- * A gateway of an earlier release sends no summary: each of its nodes then counts as a machine.
- * @type {(status: Status) => MachineView[]}
- */
+/** @type {(status: Status) => MachineView[]} */
 export function machinesOf({nodes, summary}) {
 	const present = nodes.filter(node => node.membership !== 'left')
-	if (!summary) return present.map(node => ({row: node, disks: []}))
 	return summary.machines.map(({name, roles, nodes: ids, zone, address, state, membership}) => {
 		const own = present.filter(node => ids.includes(node.id))
 		const storage = own.filter(node => node.role === 'storage')
