@@ -39,7 +39,8 @@ package struct UserReport: Codable, Sendable, Equatable {
     /// Without the root key.
     package var keyCount = 0
     package var bucketCount = 0
-    package var limits = AccountLimits()
+    /// Absent in the response that creates the account.
+    package var limits: AccountLimits?
     /// What ``AccountLimits/bytes`` limits; `nil` unless it was asked for and could be read.
     package var storedBytes: UInt64?
 

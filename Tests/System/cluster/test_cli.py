@@ -150,6 +150,7 @@ class Endpoints(unittest.TestCase):
         """control characters from the server do not reach the terminal, and JSON keeps them"""
         label = "a\x1b[2J\n\x9b\u202eb"
         key = {"id": "K", "label": label, "isEnabled": True, "createdMilliseconds": 0}
+        key |= {"isExpired": False, "user": "dstorage", "isUserDisabled": False, "hasPolicy": False}
         endpoint = self.serve(json.dumps({"keys": [key]}).encode())
         table = dstnode("key list", endpoint).stdout
         self.assertTrue(table.endswith("a\\u001b[2J\\n\\u009b\\u202eb\n"), table)

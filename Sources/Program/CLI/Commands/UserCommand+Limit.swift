@@ -37,7 +37,7 @@ extension UserCommand {
             if change != AccountLimitsChange() {
                 user = try await client.call(
                     adminAPI.limits.set[name].sending(
-                        change.applied(to: user.limits)))
+                        change.applied(to: user.limits ?? AccountLimits())))
             }
             if options.json { return try Terminal.printJSON(user) }
             var table = TextTable(["USER", "STORED", "LIMITS"])
@@ -70,11 +70,11 @@ extension UserReport {
 
     var limitsText: String {
         var parts: [String] = []
-        if let bytes = limits.bytes {
+        if let bytes = limits?.bytes {
             parts.append(BucketText.size(bytes) + (storedBytes ?? 0 > bytes ? " (exceeded)" : ""))
         }
-        if let rate = limits.requestsPerSecond { parts.append("\(rate) requests/s") }
-        if let rate = limits.bytesPerSecond { parts.append(BucketText.size(rate) + "/s") }
+        if let rate = limits?.requestsPerSecond { parts.append("\(rate) requests/s") }
+        if let rate = limits?.bytesPerSecond { parts.append(BucketText.size(rate) + "/s") }
         return parts.isEmpty ? "none" : parts.joined(separator: ", ")
     }
 }
