@@ -167,7 +167,8 @@ struct Diagnosis {
             // The machines that are down have this remedy already.
             case .startCoordinators where !absent.isEmpty: continue
             case .advice, .startCoordinators, .holdDetail:
-                guard isAdviceWanted else { continue }
+                // The ways back from a lost quorum are part of no machine's remedy.
+                guard isAdviceWanted || report.lacksQuorum else { continue }
                 guard let last = kept.indices.last else { fallthrough }
                 let step = Self.sentence(problem.values?["step"] ?? problem.text)
                 kept[last].remedy = (kept[last].remedy.map { $0 + " " } ?? "") + step
