@@ -98,10 +98,12 @@ import Testing
                     ($0.node, $0.state, $0.isReported) = (Self.id(number), .up, true)
                 }
             })
-        let report = StatusReport.make([], state: state, isFresh: false)
+        var report = StatusReport.make([], state: state, isFresh: false)
         #expect(report.isStale == true)
         #expect(report.nodes.map(\.state) == ["down", "down", "down", "unknown"])
         #expect(report.problems.last?.contains("`dstnode restore`") == true)
+        report.diagnose()
+        #expect(report.summary.problems.last?.remedy?.contains("`dstnode restore`") == true)
     }
 
     @Test func `a hold is a problem, with the next step for its cause`() {
