@@ -36,10 +36,11 @@ extension ErasureWorkload {
     func beginScript() throws {
         switch script {
         case .oldSlots:
-            // A node may drop its old slots before it gets new ones.
-            try expect("a node has exchanged its slot") {
+            // One round may lack either: a node may drop its old slots before it gets new ones.
+            try expect("a node has exchanged its slot, and a fragment was rebuilt") {
                 try returnWithOldSlots()
-                return simulation.monitor.fragments.counts[.exchanged] != nil
+                let counts = simulation.monitor.fragments.counts
+                return counts[.exchanged] != nil && counts[.rebuilt] != nil
             }
         case .diskLoss: try loseDisks()
         case .silentLoss:
